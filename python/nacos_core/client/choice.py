@@ -39,6 +39,10 @@ class Pool:
         is_ready = self._withheld and self._share and self._share.percent
         return self._derive("standby", lambda: Pool(self._withheld)) if is_ready else EMPTY
 
+    def explain_withheld(self) -> str:
+        """Return the end of a sentence about a service without instances, if a share withholds some."""
+        return f"; the share {self._share} withholds {len(self._withheld)}" if self._withheld else ""
+
     def choose(self, rng: random.Random, skipped: Collection[Address] = ()) -> Instance | None:
         """Return a random instance by weight; None if there is none beside the few ``skipped`` addresses."""
         if not self.instances:

@@ -16,8 +16,8 @@ class Share(msgspec.Struct, frozen=True):
 
     @property
     def pairs(self) -> str:
-        """The metadata as text, such as ``version=2``."""
-        return ",".join(f"{name}={value}" for name, value in self.metadata.items())
+        """The metadata as text, as ``naming share`` takes it: ``version=2 zone=a``."""
+        return " ".join(f"{name}={value}" for name, value in self.metadata.items())
 
     def matches(self, metadata: Mapping[str, str]) -> bool:
         """Return whether an instance with this metadata is on the side that gets ``percent``."""

@@ -203,7 +203,8 @@ class Call:
     def _start(self, found: Pool) -> None:
         self._pool = found or self._balancer._peek(self._service)
         if not self._choose():
-            lack = f" and the metadata {self._metadata}" if self._pool else self._hint
+            lack = f" and the metadata {self._metadata}" if self._pool else ""
+            lack += self._pool.explain_withheld() or ("" if self._pool else self._hint)
             raise self._balancer._error_type(f"{self._describe()} has no healthy, enabled instance with a weight{lack}")
 
     def _choose(self) -> bool:

@@ -283,8 +283,8 @@ class UnmetShare(ServiceShare, rename="camel"):
 
     def explain(self) -> str:
         """Return which side is missing, and the effect."""
-        side = "with" if self.lacks_matching else "without"
-        return f"no instance {side} {self.share.pairs} can serve, so the others get all calls"
+        side, other = ("with", "without") if self.lacks_matching else ("without", "with")
+        return f"no instance {side} {self.share.pairs} can serve, so all calls go to those {other} it"
 
 
 class Attention(msgspec.Struct, rename="camel"):

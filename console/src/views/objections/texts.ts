@@ -46,6 +46,10 @@ export const t = textsOf({
   ],
   "undoes-change": ["This would undo a later change of {name}.", "此操作会撤销 {name} 之后的更改。"],
   "unencrypted": ["The name {name} promises an encryption, but the content would be stored as plain text.", "名称 {name} 表示内容已加密，但内容将以明文存储。"],
+  "undoes-change-share": [
+    "This replaces the share of {pairs}, and does not name all its instances.",
+    "此操作会替换 {pairs} 的流量比例，且未涵盖其全部实例。",
+  ],
   "unfilled-reference": [
     "{name} does not fill in values, so clients would get `{reference}` as it is written.",
     "{name} 未启用变量填入，客户端将原样获得 `{reference}`。",

@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING, Final
 
 from nacos_core.cli.changes.following import and_more
 from nacos_core.client.administration.notes import describe_state, format_time
+from nacos_core.common.names import DEFAULT_GROUP
 from nacos_core.results.changes import ReturnedClients
 
 if TYPE_CHECKING:
@@ -55,7 +56,8 @@ def describe_item(item: ChangedItem) -> str:
     """Return what a change does to one item."""
     action, instance = _ACTIONS[item.operation], item.instance
     if item.share:
-        return f"{action} the share of {item.name}: {' -> '.join(str(each or 'none') for each in item.share)}"
+        service = item.name if item.group == DEFAULT_GROUP else f"{item.group}/{item.name}"
+        return f"{action} the share of {service}: {' -> '.join(str(each or 'none') for each in item.share)}"
     if item.gray_name and instance is None:
         return f"{action} gray release {item.gray_name} of {item.name}"
     if instance is None:

@@ -1,6 +1,8 @@
 """``nacos-core naming share``."""
 
+import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING
 
 import click
@@ -13,6 +15,7 @@ from nacos_core.cli.shared.questions import Forced, choose_force, confirm_namesp
 from nacos_core.cli.shared.remote import in_group
 from nacos_core.cli.shared.writing import consent_option
 from nacos_core.common.addresses import join_address
+from nacos_core.common.suggestions import guess_of
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient
@@ -47,6 +50,8 @@ def share(
     if percent is not None:
         if not metadata or len(dict(metadata)) < len(metadata):
             raise click.UsageError("name the instances by their metadata, each name once, as in version=2")
+        if joined := next((value for _, value in metadata if re.search(r",[\w.-]+=", value)), None):
+            raise click.UsageError(f"separate the pairs by spaces, not by the comma in {joined}")
         confirm_namespace(out, client, force)
         client.naming.share(service, percent, dict(metadata), group=group, force=choose_force(out, force))
     elif reset:
@@ -59,6 +64,12 @@ def share(
     out.result(found, f"share: {found.share or 'none'}")
     if found.instances:
         out.table(("ADDRESS", "WEIGHT", "REGISTERED", "METADATA"), map(_build_row, found.instances))
+    if not found.instances and found.share:
+        guess = ""
+        with suppress(nacos_core.AccessDenied):  # the user may have the permission only for this service
+            guess = guess_of(service, (each for each in client.naming.names(group=group) if each != service))
+        place = f"group {group} of namespace {client.namespace}"
+        out.note(f"{service} has no instances in {place}: the share applies as soon as they register{guess}")
     if found.share:
         for each in _list_notes(service, found, found.share):
             out.note(each)
@@ -73,13 +84,11 @@ def _build_row(instance: InstanceWeight) -> tuple[str, ...]:
 def _list_notes(service: str, found: Weights, share: Share) -> Iterator[str]:
     """Yield where the calls differ from the share: because of the instances, or for a kind of caller."""
     called = [each for each in found.instances if each.percent]
-    if not found.instances:
-        yield f"{service} has no instances: the share applies as soon as they register"
-    elif not called:
+    if found.instances and not called:
         yield f"no instance of {service} gets calls"
     elif found.unmet:
         yield found.unmet.explain()
-    elif not any(share.matches(each.metadata) for each in found.instances):
+    elif called and not any(share.matches(each.metadata) for each in found.instances):
         yield f"no instance has {share.pairs} now: the share stops those that register later"
     if any(each.is_set for each in found.instances):
         yield "weights that were set earlier still count within each version: --reset removes them, and the share"

@@ -77,6 +77,8 @@ def assess(stored: Condition, facts: Facts, now_ms: int) -> Condition:
         found = replace(found, lost_count=lost_count, counted_ms=max(found.counted_ms, facts.last_event_ms))
     if facts.idle_reason and not facts.serving_count and found.departed_ms >= found.dismissed_ms:
         return replace(found, state="down", reason=facts.idle_reason)
+    if found.reason in ("weight-0", "share-0"):
+        found = replace(found, reason="")
     if found.lost_count * 3 > found.expected_count:
         return replace(found, state="degraded" if facts.serving_count else "down")
     if not facts.serving_count:

@@ -51,6 +51,7 @@ from nacos_core.replication.state_machine import StateMachine
 from nacos_core.server.context import Context
 from nacos_core.server.feature import Feature, Host
 from nacos_core.server.metrics import Family, single
+from nacos_core.server.steps import Step, Write, one_by_one
 from nacos_core.settings import Settings
 from nacos_core.system import ports
 from nacos_core.system.hosts import resolve
@@ -127,6 +128,14 @@ async def _start(host: Host) -> None:
     host.keep_running("health checks", context.own(HealthChecks).run)
 
 
+def _steps(host: Host) -> Iterator[Step]:
+    def check(write: Write) -> None:
+        assert isinstance(write.command, shares.SetShare), "the step concerns no other command"
+        write.findings.objections += host.context.state[shares.Shares].object_to(write.command)
+
+    yield Step("objections", lambda pending: isinstance(pending.command, shares.SetShare), one_by_one(check))
+
+
 def _drop_removed_services(context: Context) -> None:
     """The log and the saved instances bring back services that have long been removed. They are empty."""
     context.hub.naming.clean_empty_services(context.wall_clock(), 0)
@@ -181,6 +190,7 @@ FEATURE: Final = Feature(
         weights,
     ],
     open=_open,
+    steps=_steps,
     start=_start,
     on_ready=_drop_removed_services,
     abandon=lambda context: context.own(HistoryKeeper).abandon(),

@@ -5,11 +5,13 @@ stored apart from the metadata of services, which is deleted soon after the last
 must stay stopped when its pods return.
 """
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, override
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.common.objections import Objection
 from nacos_core.common.shares import Share
 from nacos_core.domain.naming.model import Instance, read_service
 from nacos_core.domain.releases import SHARES
@@ -63,6 +65,26 @@ class Shares:
             return UnmetShare(*service, share, lacks_matching=sides == {False})
         return None
 
+    def object_to(self, change: SetShare) -> Iterator[Objection]:
+        """Object to a share that stops the whole service, or that lets go of the version which the last one named."""
+        service, old, new = change.service, self.current.get(change.service), change.share
+        if new is None:
+            return
+        stored = msgspec.json.decode(self._hub.naming.all_instances(*service), type=list[Instance])
+        able = [each for each in stored if each.healthy and each.enabled and each.weight > 0]
+        if any(self.is_serving(service, each) for each in able) and all(new.stops(each.metadata) for each in able):
+            yield object_to_outage(service)
+        if old is None or change.undoes:
+            return
+        named = [each for each in able if old.matches(each.metadata)]
+        has_effect = not old.percent or len(named) < len(able)
+        if has_effect and not all(new.matches(each.metadata) for each in named):  # as after a typo in the metadata
+            text = f"this replaces the share {old} of {service[2]}, and does not name all its instances"
+            arguments = {"kind": "share", "pairs": old.pairs}
+            yield Objection(
+                "undoes-change", text, f"to change that share, name {old.pairs}", "/".join(service), arguments
+            )
+
     def save(self) -> SavedShares:
         """Return the state for a snapshot."""
         return SavedShares(sorted(self.current.items()))
@@ -71,6 +93,12 @@ class Shares:
         """Replace the state by that of a snapshot."""
         for service, share in (dict.fromkeys(self.current) | dict(saved.service_shares)).items():
             self.set(service, share)
+
+
+def object_to_outage(service: Key) -> Objection:
+    """Return the objection to a change after which no instance of a service gets calls."""
+    text = f"no other instance of {service[2]} is serving, so calls to it will fail"
+    return Objection("cuts-off", text, "start another instance first", "/".join(service))
 
 
 class ShareEdit(msgspec.Struct, frozen=True):

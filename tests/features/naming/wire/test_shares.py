@@ -95,7 +95,7 @@ def test_testers_reach_the_first_version_of_a_service(nacos_client, naming):
     naming.share("shop", 0, NEW)
     register(naming, [], [1])
     balancer = Balancer(nacos_client)
-    with pytest.raises(NoInstance):
+    with pytest.raises(NoInstance, match="the share 0% for version=2 withholds 1"):
         balancer.start("shop")
     with selecting("shop", NEW):
         assert balancer.start("shop").address[1] == 1
@@ -146,7 +146,9 @@ def test_invalid_share_changes_nothing(naming, percent, metadata, text):
     assert list(naming.shares()) == []
 
 
-@pytest.mark.parametrize("wrong", ["10", "10 version=2 --reset", "101 version=2", "10 version=1 version=2"])
+@pytest.mark.parametrize(
+    "wrong", ["10", "10 version=2 --reset", "101 version=2", "10 version=1 version=2", "0 version=2,zone=a"]
+)
 def test_wrong_arguments_are_a_usage_error(run, wrong):
     with pytest.raises(SystemExit, match="2"):
         run(f"naming share shop {wrong}")
@@ -169,6 +171,30 @@ def test_share_that_stops_the_only_version_needs_a_confirmation(naming, run):
     assert listed(naming) == {}
 
 
+def test_undo_that_stops_the_only_version_needs_a_confirmation(naming, run):
+    register(naming, [], [1])
+    naming.share("shop", 0, NEW, force=["cuts-off"])
+    change = naming.share("shop", 100, NEW)
+    assert "--force=cuts-off" in run(f"changes undo {change.id} --yes").err
+    assert listed(naming) == {1: 1}
+
+
+@pytest.mark.parametrize("before", [0, 10])
+def test_typo_does_not_release_a_version(naming, run, before):
+    register(naming, [1], [1])
+    naming.share("shop", before, NEW)
+    assert "--force=undoes-change" in run("naming share shop 0 verison=2").err
+    assert naming.weights("shop").share.metadata == NEW
+    assert "did you mean shop?" in run("naming share shpo 0 version=2").err
+    assert "no instance has verison=2 now" in run("naming share shop 0 verison=2 --force=undoes-change").err
+
+
+def test_share_of_the_next_version_replaces_that_of_a_finished_release(naming):
+    register(naming, [], [1])
+    naming.share("shop", 100, NEW)
+    assert naming.share("shop", 0, {"version": "3"}).id
+
+
 @pytest.mark.parametrize(("percent", "port", "count"), [(0, 1, 1), (100, 2, 0)])
 def test_drain_counts_on_a_withheld_version_unless_it_is_stopped(naming, percent, port, count):
     register(naming, [1], [1])
@@ -184,7 +210,6 @@ def test_command_names_the_callers_for_which_the_share_does_not_hold(naming, run
     shown = run("naming list shop")
     assert [each.endswith("withheld") for each in shown.out.splitlines()[1:]] == [False, True]
     assert "shop has a share: 0% for version=2" in shown.err
-    assert "no instance has verison=2 now" in run("naming share shop 0 verison=2").err
     naming.register("shop", "10.0.0.2", 1, cluster="west")
     assert "callers that keep to one cluster" in run("naming share shop 10 version=2").err
 

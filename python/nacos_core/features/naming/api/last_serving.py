@@ -1,14 +1,12 @@
-"""The objection to a change that leaves a service without a serving instance."""
+"""The objection to a change in the console that leaves a service without a serving instance."""
 
 from collections.abc import Iterable
 
 import msgspec
 
 from nacos_core.common.names import Key
-from nacos_core.common.objections import Objection
-from nacos_core.common.shares import Share
 from nacos_core.domain.naming.model import Instance
-from nacos_core.features.naming.shares import Shares
+from nacos_core.features.naming.shares import Shares, object_to_outage
 from nacos_core.server.call import Call
 from nacos_core.server.forecasts import is_forecast
 from nacos_core.server.objections import read_confirmed, require_confirmed
@@ -30,20 +28,7 @@ def check_last_serving(
         return None
     shares, instances = call.context.state[Shares], _read_instances(call.context.hub.naming.all_instances(*service))
     serving = {(it.ip, it.port, it.cluster) for it in instances if shares.is_serving(service, it)}
-    return _object(call, service, is_cut_off=bool(serving) and serving.issubset(stopped), goes_on=goes_on)
-
-
-def object_to_stop(call: Call, service: Key, share: Share) -> Findings | None:
-    """Do the same for a share that stops the only version that serves. Nacos has no shares, so any sender is asked."""
-    shares, instances = call.context.state[Shares], _read_instances(call.context.hub.naming.all_instances(*service))
-    is_left = any(it.healthy and it.enabled and it.weight > 0 and not share.stops(it.metadata) for it in instances)
-    is_served = any(shares.is_serving(service, it) for it in instances)
-    return _object(call, service, is_cut_off=is_served and not is_left, goes_on=True)
-
-
-def _object(call: Call, service: Key, *, is_cut_off: bool, goes_on: bool) -> Findings | None:
-    text = f"no other instance of {service[2]} is serving, so calls to it will fail"
-    objections = [Objection("cuts-off", text, "start another instance first", "/".join(service))] * is_cut_off
+    objections = [object_to_outage(service)] if serving and serving.issubset(stopped) else []
     if is_forecast(call.request) and (objections or not goes_on):
         return Findings(objections)
     require_confirmed(objections, read_confirmed(call.request))

@@ -11,7 +11,6 @@ from nacos_core.domain.releases import SHARES
 from nacos_core.features.naming.api.batches import apply_changes
 from nacos_core.features.naming.api.history import routes
 from nacos_core.features.naming.api.instances import find_registered, read_instances
-from nacos_core.features.naming.api.last_serving import object_to_stop
 from nacos_core.features.naming.api.parameters import (
     SERVICE,
     encode_change,
@@ -32,7 +31,6 @@ from nacos_core.server.parameters import ALWAYS, NAMESPACE_ID_INPUT, Parameters,
 from nacos_core.server.response_styles import RequestError
 from nacos_core.server.responses import NOT_FOUND, VALIDATION
 from nacos_core.server.scans import list_services
-from nacos_core.server.steps import Findings
 
 _PATHS: Final = ("/nacos/v3/admin/ns/shares", "/nacos/v3/console/ns/shares")
 _PERCENT_STEP: Final = 0.01
@@ -64,7 +62,7 @@ class ChangedShare(OfService):
 
 
 @endpoint(PUT(*_PATHS, "/nacos/v3/admin/ns/weights"), access="permission", response=str)
-def set_share(call: Call, params: ChangedShare) -> Deferred | Findings:
+def set_share(call: Call, params: ChangedShare) -> Deferred:
     """Give the instances with this metadata a share of the calls, also later ones. The service need not exist."""
     percent = params.percent
     if percent is None or not 0 <= percent <= 100 or round(percent, 2) != round(percent, 9):
@@ -72,8 +70,6 @@ def set_share(call: Call, params: ChangedShare) -> Deferred | Findings:
     if not params.metadata:
         raise RequestError(400, VALIDATION, "metadata must have a pair that names the instances, such as version=2")
     share = Share(abs(round(percent, 2)), dict(sorted(params.metadata.items())))
-    if findings := object_to_stop(call, params.service, share):
-        return findings
     return call.propose(SetShare(params.service, share, *read_operator(call)), lambda _: "ok")
 
 
