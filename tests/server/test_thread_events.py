@@ -74,7 +74,9 @@ def test_turn_reports_registrations_but_not_heartbeats() -> None:
         reactor.listen(listener.fileno(), grpc=False)
         response = select.poll()
         response.register(client, select.POLLIN)
-        for route, expected in ((b"POST /nacos/v1/ns/instance", True), (b"PUT /nacos/v1/ns/instance/beat", False)):
+        beat = b"PUT /nacos/v1/ns/instance/beat"
+        # The first heartbeat after a registration counts the workers of the address.
+        for route, expected in ((b"POST /nacos/v1/ns/instance", True), (beat, True), (beat, False)):
             client.sendall(route + b"?serviceName=s&ip=10.0.0.1&port=1 HTTP/1.1\r\nHost: h\r\n\r\n")
             has_changed = False
             while not response.poll(1):

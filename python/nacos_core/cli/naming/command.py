@@ -110,7 +110,7 @@ def list_services(
         names = list(client.naming.names(group=group))
         out.result(names, *names)
         with suppress(ClientError):  # Nacos, or a server of an earlier release
-            for each in client.naming.shares() if client.places.is_own_server() else ():
+            for each in client.naming.shares() if client.places.is_own_server(over_grpc=True) else ():
                 if each.group == group:
                     out.note(f"{each.service} has a share: {each.share}")
         if not names:

@@ -36,6 +36,7 @@ FOR_ALL_USERS = {
     # These contain only what the user may read, in all namespaces.
     *(("GET", f"/nacos/v3/{api}/ns/attention") for api in ("admin", "console")),
     *(("GET", f"/nacos/v3/{api}/ns/unchecked") for api in ("admin", "console")),
+    *(("GET", f"/nacos/v3/{api}/ns/shares") for api in ("admin", "console")),
     ("GET", "/nacos/v3/console/ns/departures"),
     ("GET", "/nacos/v3/console/cs/config/schema/violations"),
     ("GET", "/nacos/v3/console/session"),

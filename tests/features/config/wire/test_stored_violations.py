@@ -1,6 +1,6 @@
 """A node names the stored contents that violate their schema, and says if it cannot check any."""
 
-import sys
+import os
 from unittest.mock import patch
 
 import pytest
@@ -62,10 +62,11 @@ async def test_gray_release_must_fit_a_schema_that_is_attached(tmp_path):
 
 async def test_node_without_the_library_says_so_from_its_start(tmp_path, caplog):
     async def open_process(command, **options):
-        *start, program = command[:4]
-        without = f"import sys; sys.modules['jsonschema_rs'] = None\n{program}"
-        assert start[0] == sys.executable
-        return await trio.lowlevel.open_process([*start, without, *command[4:]], **options)
+        (tmp_path / "hidden").mkdir(exist_ok=True)
+        (tmp_path / "hidden/jsonschema_rs.py").write_text("raise ImportError('it has no build here')")
+        return await trio.lowlevel.open_process(
+            command, env=os.environ | {"PYTHONPATH": str(tmp_path / "hidden")}, **options
+        )
 
     await store_unchecked(tmp_path)
     async with run_node(Settings(port=None, data=tmp_path), runtime=Runtime(open_process=open_process)) as node:

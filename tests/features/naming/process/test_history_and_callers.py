@@ -240,7 +240,10 @@ def test_user_sees_only_what_it_may_read(tmp_path, connect):
         found = ask(node, "callers", token)
         assert (found["callers"], found["callees"], found["hiddenCount"]) == ([], [], 1)
         nothing = {"services": [], "totalCount": 0, "missingMembers": [], "largeLists": [], "smallLosses": []}
-        assert ask(node, "attention", token) == nothing
+        share = {"serviceName": "payroll", "percent": 10, "metadata": "version=2", "accessToken": accounts.token}
+        assert call_http(node.port, "PUT", "/nacos/v3/admin/ns/shares", form=share).status == 200
+        assert ask(node, "attention", token) == nothing | {"unmetShares": []}
+        assert [len(ask(node, "shares", each)) for each in (accounts.token, token)] == [1, 0]
         assert ask(node, "service/configs", token) == {"configs": [], "totalCount": 0, "missingMembers": []}
         for user, names in ((accounts.token, ["vault"]), (token, [])):
             answer = call_http(node.port, "GET", "/nacos/v3/console/ns/departures", {"accessToken": user})
