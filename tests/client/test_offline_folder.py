@@ -1,6 +1,7 @@
 """A client that reads a folder instead of a server, as in the build of an image."""
 
 import json
+import re
 import tomllib
 from io import StringIO
 from pathlib import Path
@@ -13,7 +14,9 @@ from dotenv import dotenv_values
 import nacos_core
 import nacos_core.testing
 from nacos_core.client.session import Session
+from nacos_core.config_folders import filling
 from nacos_core.config_folders.filling import fill, fill_without_core
+from nacos_core.domain.values.references import list_references
 from support.client_runs import run
 from support.settings import build
 
@@ -129,3 +132,32 @@ def test_wheel_without_a_core_gives_a_template_the_same_values(format, is_secret
     template, parse = TEMPLATES[format]
     template = template.replace("@", "${{ v }}")
     assert parse(fill_without_core(template, format, find)) == parse(fill(template, format, find))
+
+
+def test_reference_in_an_unmarked_file_stops_the_start_until_its_item_decides(folder):
+    (folder / "configs/db.yaml").write_text("pw: ${{ private }}")
+    for start in (lambda: nacos_core.connect(offline_folder=folder), lambda: nacos_core.testing.server(seeds=folder)):
+        with (
+            pytest.raises(nacos_core.SettingsError, match=r"db\.yaml: it is not marked as a template") as raised,
+            start(),
+        ):
+            pytest.fail("it must not start")
+    item = re.search(r"Add (\{.*\}) to", str(raised.value))[1]
+    for flag, expected in (("true", "a"), ("false", "${{ private }}")):
+        (folder / "configs/.metadata.yml").write_text(f"metadata: [{item.replace('true', flag)}]")
+        with nacos_core.connect(offline_folder=folder) as client:
+            assert client.config.live("db.yaml", dict).value == {"pw": expected}
+
+
+@pytest.mark.parametrize("has_core", [True, False])
+def test_reference_in_a_comment_needs_no_item(has_core, monkeypatch):
+    if not has_core:
+        monkeypatch.setattr(filling, "HAS_CORE", False)
+        monkeypatch.setattr(filling, "list_fillable", lambda content, _: list_references(content))
+    assert [filling.find_fillable(each, "yaml") for each in ("a: 1 # ${{ b }}", "a: ${{b}}")] == ["", "${{ b }}"]
+
+
+@pytest.mark.parametrize("spring", [False, True])
+def test_warning_about_an_unfilled_reference_has_its_remedy(spring, caplog):
+    assert build({"db.yaml": "pw: ${{ db.pw }}"}, dict, spring=spring) == {"pw": "${{ db.pw }}"}
+    assert [each.endswith("publish it with values=True") for each in caplog.messages] == [True]

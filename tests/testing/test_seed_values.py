@@ -10,9 +10,10 @@ from nacos_core.errors import SettingsError
 from nacos_core.testing.planting import plan_changes
 from testing.test_seeds import write
 
-COMMON = {"common/a/namespaces.yaml": "- public\n- dev", "common/a/configs/a.txt": "${{ a }}"}
+COMMON = {"common/a/namespaces.yaml": "- public\n- dev", "common/a/configs/a.txt": "a"}
 TEMPLATE = COMMON | {
-    "common/a/configs/.metadata.yml": "metadata: [{dataId: a.txt, group: DEFAULT_GROUP, values: True}]"
+    "common/a/configs/a.txt": "${{ a }}",
+    "common/a/configs/.metadata.yml": "metadata: [{dataId: a.txt, group: DEFAULT_GROUP, values: True}]",
 }
 
 

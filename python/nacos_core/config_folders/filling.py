@@ -8,10 +8,12 @@ import html
 import json
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Final, NamedTuple
 from urllib.parse import quote
 
 from nacos_core.common.optional_core import HAS_CORE
+from nacos_core.domain.values.references import list_fillable
 
 type Find = Callable[[str, str], tuple[str, bool]]
 """Returns the text of a namespace, or an empty text for its own, and a name; and whether it is a secret."""
@@ -42,6 +44,16 @@ def fill(content: str, format: str, find: Find) -> str:
 
     template = Template(content.encode(), format)
     return template.fill({each: find(*each) for each in template.references}).decode()
+
+
+def find_fillable(content: str, format: str) -> str:
+    """Return the first reference that a template would fill in; empty if there is none."""
+    references = list_fillable(content, format)
+    if references and not HAS_CORE:  # the list also has those in comments
+        with suppress(ValueError):
+            if fill_without_core(content, format, lambda *_: ("", False)) == content:
+                return ""
+    return f"${{{{ {references[0][3:-2]} }}}}" if references else ""
 
 
 def fill_without_core(content: str, format: str, find: Find) -> str:

@@ -19,6 +19,7 @@ import msgspec
 from nacos_core import limits
 from nacos_core.common.names import DEFAULT_GROUP, DEFAULT_NAMESPACE, Key
 from nacos_core.common.text_files import NotText, decode
+from nacos_core.config_folders.filling import find_fillable
 from nacos_core.config_folders.reading import Seeds, check_config, check_namespace, describe, located, read_services
 from nacos_core.config_folders.values import SeedValue, ValueKey, read_namespaces, read_values
 from nacos_core.domain.config import archive, metadata_yaml
@@ -27,6 +28,7 @@ from nacos_core.domain.config.metadata_yaml import MetadataIllegal
 from nacos_core.domain.naming.model import Instance
 from nacos_core.errors import SettingsError
 from nacos_core.formats import spaces
+from nacos_core.formats.content_types import format_of, type_of_name
 from nacos_core.formats.parse_errors import Malformed
 from nacos_core.formats.tree import Tolerance
 
@@ -93,11 +95,15 @@ class Update(NamedTuple):
 
 
 class SeedFolder:
-    """A folder with start data. It logs the files that it skips, unless the caller reports ``blank`` and ``stray``."""
+    """A folder with start data.
 
-    def __init__(self, path: str | os.PathLike[str], *, logs_skipped: bool = True) -> None:
+    Args:
+        is_for_plan: the caller reports ``blank``, ``stray`` and the references in files that are no templates.
+    """
+
+    def __init__(self, path: str | os.PathLike[str], *, is_for_plan: bool = False) -> None:
         self.path = Path(path)
-        self._logs_skipped = logs_skipped
+        self._is_for_plan = is_for_plan
         self.seeds = Seeds()
         """The current start data."""
         self.paths: dict[Key, Path] = {}
@@ -177,10 +183,10 @@ class SeedFolder:
         self.seeds = Seeds(self._join_configs(), services, tuple(dict.fromkeys((*found.namespaces, *members))), values)
         self._mistakes = list(dict.fromkeys(self._mistakes))  # a common file is read for each of its namespaces
         for key in self.blank:
-            if self._logs_skipped and key not in known:
+            if not self._is_for_plan and key not in known:
                 _logger.warning("%s is blank and is skipped. %s", self.paths[key], BLANK_REMEDY)
         for path in self.stray:
-            if self._logs_skipped and path not in known_stray:
+            if not self._is_for_plan and path not in known_stray:
                 _logger.warning("%s looks like a backup and is skipped. %s", path, STRAY_REMEDY)
 
     def _read(self, path: Path, file: _File) -> None:
@@ -229,6 +235,7 @@ class SeedFolder:
                 if config != self.seeds.configs.get(key):
                     with located(str(self.paths[key])):
                         check_config(key, config)
+                        self._check_references(base, config)
             except SettingsError as error:
                 self._mistakes.append(str(error))
                 if key not in self.seeds.configs:
@@ -236,6 +243,19 @@ class SeedFolder:
                 config = self.seeds.configs[key]
             joined[key] = config
         return joined
+
+    def _check_references(self, base: Path, config: ArchivedConfig) -> None:
+        """Raise ``ValueError`` if a program would get a reference as its text, and no item says that this is meant."""
+        if self._is_for_plan or config.values:
+            return
+        if found := find_fillable(
+            config.content, format_of(config.data_id, config.type or type_of_name(config.data_id))
+        ):
+            item = f"{{dataId: {config.data_id}, group: {config.group}, values: true}}"
+            raise ValueError(
+                f"it is not marked as a template, so clients would get {found} as it is written. Add {item} to "
+                f"the list `metadata` in {base / archive.METADATA_V2}, or `values: false` to keep the text"
+            )
 
     def _find_contents(
         self, namespace: str, base: Path, texts: dict[Path, str], items: dict[Key, dict[str, str]]

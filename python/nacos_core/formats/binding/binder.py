@@ -433,15 +433,16 @@ class Binder:
         value = entry.source.value
         if isinstance(value, _Resolved) or not has_placeholder(value):
             return value
+        has_reference = "${{" in value.spring_text  # of a template, which only a server fills in
         if not self._is_spring:
-            self._remark(Note.PLACEHOLDER, entry)
+            self._remark(Note.REFERENCE if has_reference else Note.PLACEHOLDER, entry)
             return value
         try:
             text, is_complete = self._placeholders.resolve(value.spring_text)
         except Unbindable as error:
             raise Unbindable(f"cannot resolve {show_steps(entry.source.steps)}: {error}") from None
         if not is_complete:
-            self._remark(Note.UNRESOLVED, entry)
+            self._remark(Note.REFERENCE if has_reference else Note.UNRESOLVED, entry)
         return Scalar.of(text)
 
     def _ignore(self, note: Note, entries: Iterable[Entry]) -> None:

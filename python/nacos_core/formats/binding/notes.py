@@ -18,6 +18,7 @@ class Note(Enum):
     NO_PROFILE = "ignoring %s in %s: no profile is active; pass profiles= or set SPRING_PROFILES_ACTIVE"
     CONDITION = "applying %s in %s, which Spring would skip for its profile; pass spring=True or profiles="
     PLACEHOLDER = "keeping the placeholder of %s in %s as text; pass spring=True to resolve it"
+    REFERENCE = "keeping the reference of %s in %s as text; to make that a template, publish it with values=True"
     UNRESOLVED = "keeping the placeholder of %s in %s as text: it has no value and no default"
     SECONDS = "taking %s in %s as seconds, where Spring takes milliseconds; add a unit such as 30s, or pass spring=True"
     DECIMAL_SIZE = "taking the unit of %s in %s as a power of 1000, where Spring takes 1024; pass spring=True"
@@ -29,6 +30,7 @@ class Note(Enum):
 
 
 ABOUT_SPRING: Final = frozenset(
-    {Note.PLACEHOLDER, Note.SECONDS, Note.DECIMAL_SIZE, Note.UNQUOTED, Note.BLANKS, Note.NULL, Note.NULL_TEXT, Note.KEY}
+    {Note.PLACEHOLDER, Note.REFERENCE, Note.SECONDS, Note.DECIMAL_SIZE, Note.UNQUOTED, Note.BLANKS}
+    | {Note.NULL, Note.NULL_TEXT, Note.KEY}
 )
 """These say only that Spring would read a content differently."""

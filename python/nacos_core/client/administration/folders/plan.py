@@ -149,7 +149,7 @@ class Plan:
 
 def read_folder(path: Path) -> SeedFolder:
     """Read a folder. Raise ``SettingsError`` with all mistakes in it."""
-    folder = SeedFolder(path, logs_skipped=False)
+    folder = SeedFolder(path, is_for_plan=True)
     folder.read()
     checkout.check_links(folder)
     for key, item in folder.items.items():
