@@ -1,5 +1,6 @@
 """A constraint on a field is enforced or its class is refused, whichever library has declared either."""
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, datetime, timedelta
@@ -189,3 +190,53 @@ def test_enum_with_numbers_works_in_each_kind_of_class(library):
     mode = Enum("Mode", ["FAST", "READ_ONLY"])
     found = build(CLASSES[library](dict[mode, list[mode]]), "value: {fast: [read-only, 1]}").value
     assert found == {mode.FAST: [mode.READ_ONLY, mode.FAST]}
+
+
+@pytest.mark.parametrize("library", CLASSES)
+def test_pattern_has_the_meaning_of_the_library_that_declares_it(library):
+    assert_enforced(CLASSES[library](Annotated[str, Field(pattern=r"^\p{Ll}+$")]), "cd", r'"cd\n"')
+    assert_enforced(CLASSES[library](Annotated[str, Field(pattern=re.compile("^(?!a)"))]), "b", "a")
+    assert_enforced(CLASSES[library](Annotated[str, msgspec.Meta(pattern="^(?!a)")]), "b", "a")
+
+
+@pytest.mark.parametrize(
+    ("library", "constraint"),
+    [
+        ("dataclass", Field(pattern="^sk_")),
+        ("struct", Field(pattern="^sk_")),
+        ("pydantic", msgspec.Meta(pattern="^sk_")),
+    ],
+)
+def test_pattern_on_a_secret_is_enforced(library, constraint):
+    assert_enforced(CLASSES[library](Annotated[SecretStr, constraint]), "sk_1", "pk_1")
+
+
+@pytest.mark.parametrize(
+    ("library", "hint", "problem"),
+    [
+        ("pydantic", Annotated[SecretStr, Field(pattern="a")], "pattern of Shop.value needs a plain str"),
+        ("pydantic", Annotated[SecretStr | None, Field(pattern="a")], "pattern of Shop.value needs a plain str"),
+        ("pydantic", list[Annotated[SecretStr, Field(pattern="a")]], "pattern of Shop.value needs a plain str"),
+        ("pydantic", Annotated[SecretStr, pydantic.StringConstraints(to_lower=True)], "to_lower of Shop.value needs"),
+        ("pydantic", Annotated[pydantic.HttpUrl, Field(pattern="a")], "pattern of Shop.value needs a plain str"),
+        ("dataclass", Annotated[list[str], Field(pattern="a")], "pattern of Shop.value needs a plain str"),
+        ("dataclass", Annotated[str, Field(pattern="(?!a)")], "cannot read the pattern of Shop.value"),
+        ("struct", Annotated[float, msgspec.Meta(multiple_of=0.1)], r"in Shop.value: use MultipleOf\(0.1\)"),
+        ("struct", Annotated[int | None, msgspec.Meta(le=5)], "Meta of Shop.value"),
+        ("dataclass", Annotated[SecretStr, msgspec.Meta(min_length=8)], "Meta of Shop.value"),
+        ("dataclass", list[Annotated[Decimal, msgspec.Meta(ge=0)]], "Meta of Shop.value"),
+    ],
+)
+def test_constraint_that_would_reject_valid_values_is_refused_with_its_field(library, hint, problem):
+    with pytest.raises(SettingsError, match=problem):
+        Builder("a.yaml", CLASSES[library](hint))
+
+
+@pytest.mark.parametrize(("library", "step", "good"), [("struct", 0.25, "0.75"), ("pydantic", 0.1, "0.3")])
+def test_exact_multiple_of_msgspec_is_enforced(library, step, good):
+    assert_enforced(CLASSES[library](Annotated[float, msgspec.Meta(multiple_of=step)]), good, "0.35")
+
+
+def test_named_tuple_takes_a_mapping_only_in_a_model():
+    assert build(CLASSES["pydantic"](Pair), "value: {item: 1}").value == Pair(1)
+    assert build(CLASSES["dataclass"](Pair), "value: {item: 1}").reason == "value: expected array"

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple, get_args
 from nacos_core.client import reasons
 from nacos_core.client.binding import edits
 from nacos_core.client.binding.classes import Shapes
+from nacos_core.client.binding.failures import Withheld
 from nacos_core.client.binding.validation import make_validator, remove_options
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.client.model import Built, Config, Format, Layers, Refusal
@@ -30,6 +31,7 @@ _NAMED_COUNT_MAX: Final = 100
 _TOO_LARGE: Final = "it is too large for typed settings"
 _HINTS: Final = {
     Note.PLACEHOLDER: "; {} has a placeholder, which needs spring=True",
+    Note.REFERENCE: "; {} has a reference to a value, but its configuration is no template",
     Note.UNRESOLVED: "; a placeholder of {} has no value and no default",
     Note.MISSPELLED: "; {} may be a misspelling of {}",
 }
@@ -193,7 +195,7 @@ class Builder[Value]:
         """Return whether a Spring application may read a content too, so that a difference matters."""
         if self._spring or format == "properties":
             return True
-        return format in ("yaml", "json") and (has_sign or note is Note.PLACEHOLDER)
+        return format in ("yaml", "json") and (has_sign or note in (Note.PLACEHOLDER, Note.REFERENCE))
 
     def _parse(self, layer: int, config: Config | None, budget: Budget) -> list[_Source] | Refusal:
         place = self.names[layer]
@@ -290,5 +292,5 @@ def _refuse(place: str, problem: object, reason: str, layer: int | None = None) 
 def _refuse_for_class(place: str, error: Exception) -> Refusal:
     reason = reasons.explain_failure("the class of the settings", error)
     refusal = _refuse(place, f"its class raises {type(error).__name__}", reason)
-    refusal.error.__cause__ = error
+    refusal.error.__cause__ = Withheld(error)
     return refusal

@@ -11,6 +11,7 @@ import anyio.lowlevel
 from anyio.abc import TaskGroup
 
 from nacos_core.client import reasons
+from nacos_core.client.binding.failures import Withheld
 from nacos_core.client.cache import Cache
 from nacos_core.client.callbacks import CallbackExit, call_back
 from nacos_core.client.errors import InvalidSettings, NotFound, Unreachable
@@ -277,7 +278,7 @@ class LiveSettings[Value](Unpicklable):
         refusal, key = await self._try(layers, good, announces=announces), self._cache_key(namespace)
         self._has_check_failed = refusal is not None and refusal.callback == "check"
         if refusal is None:
-            await cache.save(_CACHE, key, layers)
+            await cache.save(_CACHE, key, layers, is_recalled=any(each and each.is_stale for each in layers))
             if self._check is not None:
                 await cache.save(_CHECKED, key, sorted(self._name_versions(layers)))
             if self._check is not None or (announces and self._on_change is not None):
@@ -290,7 +291,8 @@ class LiveSettings[Value](Unpicklable):
         if refusal.callback and self._good:
             versions = self._name_versions(layers) - self._name_versions(self._good)
             await cache.save(_REJECTED, key, dict.fromkeys(versions, refusal.callback))
-            await cache.save(_CACHE, key, self._good)  # a worker that has just started may have saved the new ones
+            # A worker that has just started may have saved the new ones.
+            await cache.save(_CACHE, key, self._good, is_recalled=True)
 
     async def _try(self, layers: Layers, good: Layers, *, announces: bool) -> Refusal | None:
         """Make versions the value, unless the class, ``check`` or, with ``announces``, ``on_change`` rejects them."""
@@ -324,7 +326,8 @@ class LiveSettings[Value](Unpicklable):
         else:
             return None
         error = InvalidSettings(f"invalid settings in {', '.join(self._names)}: {reason}")
-        error.__cause__ = cause
+        if cause is not None:
+            error.__cause__ = Withheld(cause, str(cause) if isinstance(cause, CallbackExit) else "")
         return Refusal(error, reason, callback=name)
 
     def _name_versions(self, layers: Layers) -> set[str]:

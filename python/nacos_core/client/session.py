@@ -152,6 +152,8 @@ class Session:
         self._waiting = Waiting(seconds, self._usable_connection, lambda: self._current is not None)
         self.connections_count = 0
         """The connections that have been the current one."""
+        self.used_servers: set[ServerAddress] = set()
+        """The servers of these connections."""
         self._remote: Remote | None = None
         self._is_closed = False
         self._loop = anyio.lowlevel.current_token()
@@ -543,6 +545,7 @@ class Session:
             self.previous.append(self._current)
         self._current, self._waiting.last_failure = new, ""
         self.connections_count += 1
+        self.used_servers.add(new.server)
         self.outages.regain_server()
         self._notify_change()
 

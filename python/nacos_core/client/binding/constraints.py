@@ -9,14 +9,18 @@ import dataclasses
 import math
 import operator
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from decimal import Decimal
+from enum import Enum
+from fractions import Fraction
 from itertools import chain, repeat
-from types import UnionType
+from types import NoneType, UnionType
 from typing import Annotated, Any, Final, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
 
 import msgspec
 
+from nacos_core.client.binding.failures import describe_failure
 from nacos_core.client.binding.members import Member, has_fields, list_base_arguments, list_members
 from nacos_core.client.errors import InvalidSettings
 
@@ -28,7 +32,7 @@ _RULES: Final[dict[str, tuple[str, Callable[[Any, Any], object]]]] = {
     "multiple_of": ("a multiple of {}", lambda value, step: _is_multiple(value, step)),
     "min_length": ("a length >= {}", lambda value, length: len(value) >= length),
     "max_length": ("a length <= {}", lambda value, length: len(value) <= length),
-    "pattern": ("a text that matches {}", lambda value, pattern: re.search(pattern, value)),
+    "pattern": ("a text that matches {}", lambda value, pattern: pattern.search(value)),
     "allow_inf_nan": ("a finite number", lambda value, is_allowed: is_allowed or math.isfinite(value)),
     "tz": ("a time with tz={}", lambda value, has_zone: (value.tzinfo is not None) == has_zone),
     "predicate": ("a value that its predicate accepts", lambda value, accepts: accepts(value)),
@@ -38,6 +42,8 @@ _NO_CONSTRAINTS: Final = frozenset(
     {"Unit", "DocInfo", "Discriminator", "Tag", "FailFast", "SkipValidation", "NoDecode", "ForceDecode"}
     | {"PlainSerializer", "WrapSerializer", "SerializeAsAny", "WithJsonSchema", "SkipJsonSchema", "Examples"}
 )
+_FOR_TEXTS: Final = ("pattern", "strip_whitespace", "to_lower", "to_upper", "ascii_only")
+"""pydantic accepts these constraints on any type, and then raises ``TypeError`` for each value that is no text."""
 _WRAPPERS: Final = ("Required", "NotRequired", "ReadOnly", "Final")
 
 
@@ -48,6 +54,16 @@ class _Plan(NamedTuple):
     """Whether a value has this type, and not another one of a union."""
     check: Callable[[Any, Any, str], None] = lambda value, given, path: None
     """Takes a value, the part of the document that it was made of or None, and its place."""
+
+
+class _Pattern(NamedTuple):
+    """A pattern with the engine of the library that has declared it. To pydantic, ``$`` is only the very end."""
+
+    text: str
+    search: Callable[[Any], object]
+
+    def __str__(self) -> str:
+        return self.text
 
 
 class _Scope(NamedTuple):
@@ -76,6 +92,7 @@ class Constraints:
         if isinstance(hint, TypeVar):
             return scope.variables.get(hint, _Plan())
         if origin is Annotated:
+            _check_metadata(arguments[0], arguments[1:], scope)
             rules = [rule for each in arguments[1:] for rule in _list_rules(each, scope)]
             self._count += len(rules)
             return _plan_rules(self._plan(arguments[0], scope), rules)
@@ -125,9 +142,7 @@ class Constraints:
     def _plan_class(self, kind: Any, scope: _Scope) -> _Plan:
         members = _list_pydantic_members(kind) if hasattr(kind, "__pydantic_validator__") else list_members(kind)
         plans = [self._plan(each.hint, scope._replace(field=f"{kind.__name__}.{each.name}")) for each in members]
-        if not scope.is_pydantic and any(
-            _comes_from(each, "pydantic") and hasattr(each, "metadata") for each in _list_defaults(kind)
-        ):
+        if not scope.is_pydantic and any(map(_is_field, _list_defaults(kind))):
             raise TypeError(f"a Field of pydantic is no default in {kind.__name__}: write Annotated[TYPE, Field(...)]")
         is_dict = hasattr(kind, "__total__")
 
@@ -162,8 +177,12 @@ def _plan_rules(inner: _Plan, rules: list[tuple[str, object]]) -> _Plan:
         plain = value.get_secret_value() if hasattr(value, "get_secret_value") else value
         for name, limit in () if value is None else rules:
             text, holds = _RULES[name]
-            if not holds(plain, limit):
-                raise InvalidSettings(f"Expected {text.format(limit)} - at `{path}`")
+            try:
+                is_met, failure = bool(holds(plain, limit)), ""
+            except Exception as error:  # of a predicate, or of a comparison with NaN
+                is_met, failure = False, f", but the check raises {describe_failure(error)}"
+            if not is_met:
+                raise InvalidSettings(f"Expected {text.format(limit)}{failure} - at `{path}`")
         inner.check(value, given, path)
 
     return inner._replace(check=check)
@@ -204,9 +223,9 @@ def _list_rules(item: Any, scope: _Scope) -> Iterator[tuple[str, object]]:
     """Yield the rules in an argument of ``Annotated`` that the library of the class does not enforce itself."""
     name = getattr(item, "__name__", type(item).__name__)
     if isinstance(item, msgspec.Meta):
-        yield from (
-            (each, limit) for each in _RULES if scope.is_pydantic and (limit := getattr(item, each, None)) is not None
-        )
+        for each in _RULES if scope.is_pydantic else ():
+            if (limit := getattr(item, each, None)) is not None:
+                yield each, _Pattern(limit, re.compile(limit).search) if each == "pattern" else limit
     elif name == "Timezone" and _comes_from(item, "annotated_types") and item.tz in (None, ...):
         yield "tz", item.tz is ...
     elif (scope.is_pydantic and name != "Timezone") or name in _NO_CONSTRAINTS:
@@ -227,7 +246,71 @@ def _list_rules(item: Any, scope: _Scope) -> Iterator[tuple[str, object]]:
             what = name if dataclasses.is_dataclass(item) or not values else min(given.keys() - _RULES.keys())
             remedy = "use a validator" if name == "Timezone" else "make its class a pydantic model"
             raise TypeError(f"the constraint {what} of {scope.field} cannot be enforced: {remedy}")
-        yield from given.items()
+        yield from ((key, _compile(each, scope) if key == "pattern" else each) for key, each in given.items())
+
+
+def _compile(pattern: Any, scope: _Scope) -> _Pattern:
+    """Compile a pattern of pydantic."""
+    core = sys.modules["pydantic_core"]
+    try:
+        validator = core.SchemaValidator(core.core_schema.str_schema(pattern=pattern))
+    except core.SchemaError:
+        raise TypeError(
+            f"pydantic cannot read the pattern of {scope.field}: correct it, or pass re.compile(...)"
+        ) from None
+    return _Pattern(getattr(pattern, "pattern", pattern), validator.isinstance_python)
+
+
+def _check_metadata(hint: object, items: Iterable[Any], scope: _Scope) -> None:
+    """Raise ``TypeError`` for a constraint with which its library would reject valid values."""
+    for item in (each for outer in items for each in (outer.metadata if _is_field(outer) else [outer])):
+        if isinstance(item, msgspec.Meta):
+            if not scope.is_pydantic:
+                _check_meta(hint, item, scope.field)
+        elif type(item).__name__.endswith("Validator"):  # it may return a text
+            return
+        elif _comes_from(item, "pydantic") and not _may_be_text(hint, opens_secrets=not scope.is_pydantic):
+            for name in (each for each in _FOR_TEXTS if getattr(item, each, None)):
+                remedy = (
+                    "a validator, or for a secret Meta(pattern=...) of msgspec" if name == "pattern" else "a validator"
+                )
+                raise TypeError(f"the constraint {name} of {scope.field} needs a plain str: use {remedy}")
+
+
+def _check_meta(hint: Any, meta: msgspec.Meta, field: str) -> None:
+    """Raise ``TypeError`` for a ``Meta`` that msgspec refuses, or whose step is not exact as a float."""
+    if (step := meta.multiple_of) is not None and Fraction(step) != Fraction(str(step)):
+        raise TypeError(f"msgspec misses multiples of {step} in {field}: use MultipleOf({step}) of annotated-types")
+    if not isinstance(hint, TypeVar) and _is_refused(Annotated[hint, meta]) and not _is_refused(hint):
+        remedy = "use Le, MinLen and the like of annotated-types, or Field of pydantic"
+        raise TypeError(f"msgspec cannot apply the Meta of {field} to its type: {remedy}")
+
+
+def _is_refused(hint: object) -> bool:
+    try:
+        msgspec.inspect.type_info(hint)
+        msgspec.json.Decoder(hint)
+    except TypeError, NameError:
+        return True
+    return False
+
+
+def _may_be_text(hint: Any, *, opens_secrets: bool) -> bool:
+    """Return False if no value of a type is a text."""
+    kind, arguments = get_origin(hint) or hint, get_args(hint)
+    if kind in (Union, UnionType):
+        return any(_may_be_text(each, opens_secrets=opens_secrets) for each in arguments if each is not NoneType)
+    if type(kind).__name__ == "TypeAliasType":
+        return _may_be_text(kind.__value__, opens_secrets=opens_secrets)
+    if not isinstance(kind, type) or kind in (Any, object) or issubclass(kind, str | bytes | Enum):
+        return True
+    if hasattr(kind, "get_secret_value"):
+        return opens_secrets
+    return is_of_pydantic(kind) and not hasattr(kind, "unicode_string")  # an ``EmailStr`` is one, and a URL is none
+
+
+def _is_field(item: object) -> bool:
+    return _comes_from(item, "pydantic") and hasattr(item, "metadata")
 
 
 def _comes_from(item: object, *libraries: str) -> bool:

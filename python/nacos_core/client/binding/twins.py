@@ -13,7 +13,9 @@ from typing import Annotated, Any, Final, Generic, TypeAliasType, TypeVar, get_a
 
 import msgspec
 
+from nacos_core.client.binding.failures import describe_failure
 from nacos_core.client.binding.members import has_fields, list_base_arguments, list_members
+from nacos_core.client.errors import InvalidSettings
 
 _OPTIONS: Final = ("tag", "tag_field", "array_like", "forbid_unknown_fields")
 
@@ -30,10 +32,11 @@ class Twins:
         """Replace the twins in a value, at any depth."""
         if (kind := self._originals.get(type(value))) is not None:
             fields = msgspec.structs.asdict(value).items()
+            arguments = {name: self.restore(each) for name, each in fields if each is not msgspec.UNSET}
             try:
-                return kind(**{name: self.restore(each) for name, each in fields if each is not msgspec.UNSET})
+                return kind(**arguments)
             except (TypeError, ValueError) as error:  # as msgspec treats those of ``__post_init__``
-                raise msgspec.ValidationError(str(error)) from None
+                raise InvalidSettings(f"its class raises {describe_failure(error)}") from None
         if type(value) is dict:
             return {key: self.restore(each) for key, each in value.items()}
         return type(value)(map(self.restore, value)) if type(value) in (list, tuple, set, frozenset) else value

@@ -12,20 +12,30 @@ from typing import Any, Final, cast
 import msgspec
 
 from nacos_core.client.binding.constraints import Constraints, is_of_pydantic
+from nacos_core.client.binding.failures import describe_failure
 from nacos_core.client.binding.twins import Twins
 from nacos_core.client.errors import InvalidSettings
 from nacos_core.errors import SettingsError
 from nacos_core.formats.binding.model import show_name
 
-_QUOTING_ERRORS: Final = ("union_tag_invalid", "uuid_parsing", "bytes_invalid_encoding", "import_error")
-"""The errors of pydantic whose texts quote the value."""
+_HARMLESS_DETAILS: Final = frozenset(
+    {"gt", "ge", "lt", "le", "multiple_of", "min_length", "max_length", "actual_length", "field_type", "pattern"}
+    | {"expected", "expected_schemes", "expected_version", "class", "class_name", "discriminator"}
+    | {"max_digits", "decimal_places", "whole_digits"}
+)
+"""The variables in the texts of pydantic that cannot quote a value."""
+_PLACE: Final = r"( - at `\$[^`]*`)?"
+
+
+class _Mismatch(InvalidSettings):
+    """An error of ours, which quotes no value. A class may raise ``InvalidSettings`` with any text."""
 
 
 def make_validator[Value](schema: type[Value]) -> Callable[[object], Value]:
     """Return a function that creates an instance of ``schema``. Texts are converted to numbers and booleans."""
     try:
+        constraints = Constraints(getattr(schema, "_settings_class", schema))  # first, because it names the field
         create = _choose_library(schema)
-        constraints = Constraints(getattr(schema, "_settings_class", schema))
     except (TypeError, NameError) as error:
         raise SettingsError(f"cannot use {schema!r} for settings: {error}") from None
 
@@ -79,9 +89,20 @@ def _validate_with_msgspec(schema: type, twins: Twins | None, document: object) 
         value = msgspec.convert(document, twins.schema if twins else schema, strict=False, dec_hook=_convert_other)
         return twins.restore(value) if twins else value
     except msgspec.ValidationError as error:
-        text = re.sub(r"^Invalid (enum )?value .*?( - at `\$.*)?$", r"Invalid value\2", str(error))
-        text = re.sub(r"(?s)(?<=unknown field `).*?(?=`(?: - at `\$.*)?$)", lambda found: show_name(found[0]), text)
-        raise InvalidSettings(text) from None
+        raise InvalidSettings(_describe_msgspec(error)) from None
+
+
+def _describe_msgspec(error: msgspec.ValidationError) -> str:
+    text, cause = str(error), error.__cause__
+    if error.__traceback__ and error.__traceback__.tb_next:  # the program has raised it, and not msgspec
+        return f"its class raises {describe_failure(error)}"
+    if isinstance(cause, _Mismatch):
+        return text
+    if cause is not None:  # msgspec has added the place to the text of the program
+        place = re.fullmatch(re.escape(str(cause)) + _PLACE, text)
+        return f"its class raises {describe_failure(cause)}{(place and place[1]) or ''}"
+    text = re.sub(rf"(?s)^Invalid (?:enum )?value .*?{_PLACE}$", r"Invalid value\1", text)
+    return re.sub(rf"(?s)(?<=unknown field `).*?(?=`{_PLACE}$)", lambda found: show_name(found[0]), text)
 
 
 def _number_members(value: object) -> object:
@@ -99,9 +120,9 @@ def _convert_other(kind: type, value: object) -> object:
     if is_of_pydantic(kind):
         try:
             return _validate_with_pydantic(kind, value)
-        except InvalidSettings as error:  # msgspec adds the place
-            raise InvalidSettings(str(error).removeprefix("settings: ")) from None
-    raise TypeError(f"Cannot create a {getattr(kind, '__name__', kind)}")
+        except _Mismatch as error:  # msgspec adds the place
+            raise _Mismatch(str(error).removeprefix("settings: ")) from None
+    raise _Mismatch(f"Cannot create a {getattr(kind, '__name__', kind)}")
 
 
 def _validate_with_pydantic[Value](schema: type[Value], document: object) -> Value:
@@ -113,9 +134,15 @@ def explain_pydantic[Value](create: Callable[[], Value]) -> Value:
     try:
         return create()
     except sys.modules["pydantic"].ValidationError as error:
-        raise InvalidSettings("; ".join(map(_describe_pydantic, error.errors()))) from None
+        raise _Mismatch("; ".join(map(_describe_pydantic, error.errors()))) from None
 
 
 def _describe_pydantic(error: Mapping[str, Any]) -> str:
-    text = "Invalid value" if error["type"] in _QUOTING_ERRORS else error["msg"]
+    details = error.get("ctx", {})
+    if isinstance(cause := details.get("error"), BaseException):
+        text = f"its validator raises {describe_failure(cause)}"
+    elif "url" in error and details.keys() <= _HARMLESS_DETAILS:  # a custom error has no URL, and may have any text
+        text = error["msg"]
+    else:
+        text = f"Invalid value ({show_name(error['type'])})"
     return f"{'.'.join(map(show_name, error['loc'])) or 'settings'}: {text}"
