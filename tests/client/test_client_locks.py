@@ -1,10 +1,12 @@
 """The locks of the client, against servers for tests."""
 
 import os
+import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 import anyio
 import pytest
@@ -231,7 +233,85 @@ def test_one_candidate_leads_until_it_stops(server, client) -> None:
         wait_for(lambda: told == [True])
         assert (first.is_leader, second.is_leader, second.token > token) == (False, True, True)
     assert server.locks.holder("job") is None
-    assert told == [True]
+    assert told == [True, False]
+
+
+@pytest.mark.parametrize("end", ["block", "close", "close in the callback", "block during a loss"])
+def test_lock_is_released_after_the_last_callback(server, client, end, monkeypatch) -> None:
+    def on_change(is_leader: bool) -> None:
+        if not is_leader:
+            is_stopping.set()
+            if end == "block during a loss":
+                wait_for(lambda: all(each.scope.cancel_called for each in campaigns))
+            if end == "close in the callback":
+                client.close()
+        client.config.get("a")
+        told.append((is_leader, server.locks.holder("job") is not None))
+
+    told, is_stopping, campaigns = [], threading.Event(), client._background.opened.locks._campaigns
+    with suppress(nacos_core.ClientClosed), client.locks.lead("job", on_change=on_change):
+        if end == "close":
+            client.close()
+        if end == "block during a loss":
+            pass_time(monkeypatch, 15)
+            assert is_stopping.wait(PATIENCE_S)
+    assert (told, server.locks.holder("job")) == ([(True, True), (False, True)], None)
+
+
+@pytest.mark.parametrize("backend", ["asyncio", "trio"])
+@pytest.mark.parametrize("end", ["block", "cancellation", "hanging callback"])
+def test_asynchronous_leader_is_told_of_its_end(server, backend, end, monkeypatch) -> None:
+    async def on_change(is_leader: bool) -> None:
+        await anyio.to_thread.run_sync(lambda: told.append((is_leader, server.locks.holder("job") is not None)))
+        has_started.set()
+        if is_leader or end == "hanging callback":
+            await anyio.sleep_forever()
+
+    async def lead() -> None:
+        nonlocal has_started
+        has_started = anyio.Event()
+        with anyio.CancelScope() as scope:
+            async with nacos_core.open_client(server.address) as own, own.locks.lead("job", on_change=on_change):
+                await has_started.wait()
+                if end == "hanging callback":
+                    monkeypatch.setattr("nacos_core.client.locks.LEADER_LEASE_SECONDS", 1)
+                if end == "cancellation":
+                    scope.cancel()
+                    await anyio.sleep_forever()
+
+    told, has_started = [], None
+    anyio.run(lead, backend=backend)
+    assert told == [(True, True), (False, True)]
+    assert end == "cancellation" or server.locks.holder("job") is None
+
+
+EXITING = """
+import nacos_core, signal, sys, threading
+def on_change(is_leader):
+    print(is_leader, flush=True)
+    if not is_leader:
+        input()
+def lead():
+    with client.locks.lead("job", on_change=on_change):
+        threading.Event().wait()
+signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+client = nacos_core.connect(sys.argv[1])
+if sys.argv[2] == "main":
+    lead()
+threading.Thread(target=lead, daemon=True).start()
+threading.Event().wait()
+"""
+
+
+@pytest.mark.parametrize("thread", ["main", "daemon"])
+def test_exit_keeps_the_lock_until_the_callback_returns(server, thread) -> None:
+    command = [sys.executable, "-c", EXITING, server.address, thread]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as program:
+        assert program.stdout.readline() == "True\n"
+        program.terminate()
+        assert (program.stdout.readline(), server.locks.holder("job") is not None) == ("False\n", True)
+        program.communicate("\n", PATIENCE_S)
+    assert (program.returncode, server.locks.holder("job")) == (0, None)
 
 
 def test_leader_learns_of_its_loss_and_stands_again(server, client, monkeypatch) -> None:

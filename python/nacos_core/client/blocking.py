@@ -57,7 +57,7 @@ _logger = logging.getLogger(__name__)
 
 
 _EXIT_SECONDS: Final = 5.0
-"""Maximum time that open clients delay the end of the program."""
+"""Maximum time that open clients delay the end of the program. A leader also gets the time to stop."""
 _PATCH_SECONDS: Final = 1.0
 """Time that a forked process gets to patch with gevent, which disturbs running threads. A call ends it."""
 _CLOSED: Final = "this client is closed"
@@ -376,6 +376,7 @@ class BlockingClient(Unpicklable):
         if self._background is not None:
             if client := self._background.opened:
                 client.naming._note_end(error)
+                timeout_seconds = client.locks._extend_closing(timeout_seconds)
             self._background.stop(timeout_seconds)
 
     def _open_part(self, module: Any, name: str) -> Any:

@@ -4,6 +4,7 @@ import logging
 import math
 from collections.abc import AsyncIterator, Callable, Coroutine
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, suppress
+from contextvars import ContextVar
 from functools import partial
 from typing import Any, Final, get_args
 
@@ -21,6 +22,11 @@ from nacos_core.errors import NacosCoreError, SettingsError
 _LEASE_SECONDS_MAX: Final = 1800
 """Servers shorten longer leases without notice."""
 _LEASE_SECONDS: Final = 30.0
+_START_SECONDS: Final = 5.0
+"""At the end of a block, ``on_change(False)`` waits this long for ``on_change(True)``, which it must not overtake."""
+
+_calling_back: Final = ContextVar[object]("calling_back", default=None)
+"""The ``LockClient`` whose ``on_change`` runs here."""
 
 _logger = logging.getLogger(__name__)
 
@@ -57,11 +63,17 @@ class Leader:
 class _Campaign:
     """The terms of one candidate. It is a task of the client, so it always releases its lock."""
 
-    def __init__(self, leader: Leader, announce: Callable[[bool], Coroutine[Any, Any, None]]) -> None:
+    def __init__(self, leader: Leader, announce: Callable[[bool], Coroutine[Any, Any, None]], in_thread: bool) -> None:
         self.scope, self.has_begun, self.is_done = anyio.CancelScope(), anyio.Event(), anyio.Event()
         self.refusal: NacosCoreError | None = None
         """Why the first request was refused."""
-        self._leader, self._announce = leader, announce
+        self._leader, self._announce, self._in_thread = leader, announce, in_thread
+        self._stopping = anyio.CancelScope()
+
+    def resign(self) -> None:
+        """End the campaign. A leader keeps its lock until ``on_change`` has returned, or for the time of one lease."""
+        self._stopping.deadline = min(self._stopping.deadline, anyio.current_time() + LEADER_LEASE_SECONDS)
+        self.scope.cancel()
 
     async def run(self, enter: Callable[[], AbstractAsyncContextManager[Claim]]) -> None:
         """Stand in the queue again after each loss."""
@@ -88,18 +100,40 @@ class _Campaign:
                 self.refusal = claim.error
             _logger.warning("cannot stand for leader of %s: %s", self._leader.key, claim.error)
             return False
-        self._leader._lock = claim.lock
-        self.has_begun.set()
-        try:
-            async with anyio.create_task_group() as tasks:
-                tasks.start_soon(self._announce, True)  # a slow callback must not hide the loss
-                self._leader._stop_seconds = await claim.wait_for_doubt()
-                self._leader._lock = None
-                _logger.warning("no longer the leader of %s", self._leader.key)
-                await self._announce(False)
-        finally:
-            self._leader._lock = None
+        if not self.scope.cancel_called:
+            await self._lead(claim)
         return True
+
+    async def _lead(self, claim: Claim) -> None:
+        """Announce the start of a term, and its end for whatever reason."""
+
+        async def start() -> None:
+            try:
+                with starting:
+                    await self._announce(True)
+            finally:
+                has_started.set()
+
+        starting, has_started = anyio.CancelScope(shield=self._in_thread), anyio.Event()  # a thread cannot be cancelled
+        leader, self._stopping, start_seconds = self._leader, anyio.CancelScope(shield=True), _START_SECONDS
+        leader._lock = claim.lock
+        self.has_begun.set()
+        async with anyio.create_task_group() as tasks:
+            tasks.start_soon(start)
+            try:
+                leader._stop_seconds = await claim.wait_for_doubt()
+                start_seconds = 0.0  # a slow callback must not hide the loss
+                _logger.warning("no longer the leader of %s", leader.key)
+            finally:
+                leader._lock = None
+                with self._stopping:
+                    with anyio.move_on_after(start_seconds):
+                        await has_started.wait()
+                    await self._announce(False)
+                    await has_started.wait()
+                if self._stopping.cancelled_caught:
+                    _logger.warning("on_change of the leader of %s has not returned: releasing the lock", leader.key)
+                starting.cancel()
 
 
 class LockClient:
@@ -110,6 +144,7 @@ class LockClient:
         self._tasks = tasks
         self._namespace = namespace
         self._claims: dict[str, Claim] = {}
+        self._campaigns: set[_Campaign] = set()
         self._calls_in_thread = False
 
     def __repr__(self) -> str:
@@ -164,34 +199,55 @@ class LockClient:
         It leads until its block ends, or for 15 s after its last renewal. Then it joins the end of the queue.
 
         Args:
-            on_change: gets True at the start of a term, and False at its loss, but not at the end of the block. Stop
-                the leader's work there, within 5 s. The next leader starts when it returns, or after that time.
+            on_change: gets True at the start of a term, and False at its end: at a loss, and when the block ends or the
+                client closes. Stop the leader's work there, within 5 s. The lock is released when it returns.
 
         Raises:
             ServerRefused: the server refused the first request, or has no locks.
         """
 
+        def notify(is_leader: bool) -> object:
+            _calling_back.set(self)
+            return None if on_change is None else on_change(is_leader)
+
         async def announce(is_leader: bool) -> None:
             try:
                 if on_change is not None:
-                    await call_back(on_change, is_leader, in_thread=self._calls_in_thread)
+                    await call_back(notify, is_leader, in_thread=self._calls_in_thread)
             except Exception:
                 _logger.exception("on_change of the leader of %s has failed", key)
 
         self._check(key)
         leader = Leader(key)
-        campaign = _Campaign(leader, announce)
+        campaign = _Campaign(leader, announce, self._calls_in_thread)
         enter = partial(self._claim, key, "NACOS_LOCK", LEADER_LEASE_SECONDS, math.inf, is_leader=True)
         self._tasks.start_soon(campaign.run, enter)
+        self._campaigns.add(campaign)
         try:
             await campaign.has_begun.wait()
             if campaign.refusal is not None:
                 raise campaign.refusal
             yield leader
         finally:
-            campaign.scope.cancel()
-            with anyio.CancelScope(shield=True):
-                await campaign.is_done.wait()
+            await self._resign([campaign])
+
+    async def _resign(self, campaigns: list[_Campaign]) -> None:
+        for each in campaigns:
+            each.resign()
+        with anyio.CancelScope(shield=True):
+            for each in campaigns:
+                await each.is_done.wait()
+                self._campaigns.discard(each)
+
+    async def _resign_all(self) -> None:
+        """End the terms of blocks that are still open, while their callbacks can use the client."""
+        await self._resign(list(self._campaigns))
+
+    def _extend_closing(self, timeout_seconds: float | None) -> float | None:
+        """Return how long a thread waits for the client to close. ``on_change`` would wait for itself."""
+        if _calling_back.get() is self:
+            return 0.0
+        return timeout_seconds + LEADER_LEASE_SECONDS if timeout_seconds and self._campaigns else timeout_seconds
 
     def _check(self, key: str) -> None:
         if not isinstance(key, str) or not key.strip():

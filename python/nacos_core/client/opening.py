@@ -267,6 +267,7 @@ async def run_client(
         finally:
             session.outages.close()
             try:
+                await client.locks._resign_all()
                 await naming._deregister_all()
                 if not naming._has_crashed:
                     await config._reporter.say_goodbye()

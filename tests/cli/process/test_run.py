@@ -138,6 +138,7 @@ def test_program_runs_only_while_it_has_the_lock(agents):
     first.terminate()
     assert (second.wait(PATIENCE_S), read_starts()) == (3, ["first", "second"])
     assert agents.server.locks.holder("beat") is None
+    assert "in doubt" not in agents.read("log")
 
 
 @pytest.mark.thorough
@@ -153,6 +154,20 @@ def test_program_ends_at_the_loss_of_its_lock_and_returns(agents):
     wait_until(lambda: len(read_pids()) == 2)
     with pytest.raises(ProcessLookupError):
         os.kill(read_pids()[0], 0)
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("first", ["signal", "loss"])
+def test_program_gets_one_signal_for_a_stop_and_a_loss(agents, first):
+    log = agents.folder / "signals"
+    script = f'trap "echo TERM >>{log}" TERM; echo started >{log}; while :; do sleep 0.05; done'
+    run = agents.start("run", "--lock", "beat", "--", "sh", "-c", script)
+    wait_until(log.exists)
+    steps = [run.terminate, lambda: agents.server.locks.release("beat")]
+    steps.pop(first == "loss")()
+    wait_until(lambda: "TERM" in log.read_text())
+    steps.pop()()
+    assert (run.wait(PATIENCE_S), log.read_text().split()) == (128 + signal.SIGKILL, ["started", "TERM"])
 
 
 def test_python_child_logs_in_without_the_password_in_its_environment(tmp_path):

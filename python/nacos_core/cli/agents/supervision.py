@@ -56,6 +56,8 @@ class Supervisor:
         self._is_deposed = False
         self._held_signal = 0
         """The process gets it after the drain."""
+        self._is_stopping = False
+        """The process has received a signal to stop. Many programs take a second one as an order to abort."""
         self.is_interrupted = False
         """SIGINT has killed the process."""
 
@@ -92,11 +94,15 @@ class Supervisor:
         """End the program at the loss of the lead, and kill it before the next one may start."""
         if is_leader or self._leader is None or (process := self._process) is None:
             return
+        if process.returncode is not None:  # the block of the leader ends with its program
+            return
         self._out.note("the lock is in doubt: stopping the program until this process leads again")
         self._is_deposed, has_ended = True, self._has_ended
         self._serving.cancel()
         self._draining.cancel()
-        PLATFORM.pass_signal(process, self._stop_signal or PLATFORM.termination_signal)
+        number, self._held_signal = self._held_signal or self._stop_signal or PLATFORM.termination_signal, 0
+        if not self._is_stopping:
+            self._send_stop(process, number)
         with anyio.move_on_after(self._leader._stop_seconds):
             await has_ended.wait()
         if not has_ended.is_set():
@@ -119,7 +125,7 @@ class Supervisor:
                 return variables
 
     async def _run_once(self, program: Sequence[str], variables: dict[str, str]) -> int:
-        self._is_deposed, self._has_ended = False, anyio.Event()
+        self._is_deposed, self._is_stopping, self._has_ended = False, False, anyio.Event()
         self._process = process = self._start(program, variables)
         async with open_tasks() as tasks:
             tasks.start_soon(self._serve, process)
@@ -154,6 +160,7 @@ class Supervisor:
         async with self._passing:
             has_arrived = await self._witness.has_seen(number, received_at) and PLATFORM.shares_signals(process)
             if number in self._drain_signals:
+                self._is_stopping |= has_arrived
                 self._stop(process, 0 if has_arrived else self._stop_signal or number, is_repeated=is_repeated)
             elif not has_arrived:
                 self._warn_of_quit(number)
@@ -162,12 +169,17 @@ class Supervisor:
     def _stop(self, process: subprocess.Popen[bytes], number: int, *, is_repeated: bool) -> None:
         """Drain, and then send the signal unless it is 0. A repeated signal does not wait for callers."""
         if self._draining.cancel_called:
-            PLATFORM.pass_signal(process, number)
+            if is_repeated or not self._is_stopping:
+                self._send_stop(process, number)
             return
         self._held_signal = number or self._held_signal
         self._serving.cancel()
         if is_repeated:
             self._draining.cancel()
+
+    def _send_stop(self, process: subprocess.Popen[bytes], number: int) -> None:
+        self._is_stopping |= bool(number)
+        PLATFORM.pass_signal(process, number)
 
     def _warn_of_quit(self, number: int) -> None:
         if self._registrations and number == PLATFORM.quit_signal:
@@ -184,4 +196,4 @@ class Supervisor:
                 for each in self._registrations:
                     tasks.start_soon(each.drain)
         self._draining.cancel()
-        PLATFORM.pass_signal(process, self._held_signal)
+        self._send_stop(process, self._held_signal)
