@@ -175,6 +175,36 @@ def test_without_instances_the_status_is_unavailable(shop: Shop, kind: str) -> N
         shop.call(kind)
 
 
+@pytest.mark.parametrize("kind", KINDS)
+def test_interceptor_gets_no_instance_as_a_failed_call(shop: Shop, kind: str) -> None:
+    def intercept(_: object, continuation: Any, details: Any, request: Any) -> Any:
+        call = continuation(details, request)
+        call.add_done_callback(lambda ended: seen.append((ended.code(), ended.done(), ended.cancelled())))
+        return call
+
+    async def intercept_async(_: object, continuation: Any, details: Any, request: Any) -> Any:
+        return await continuation(details, request)
+
+    seen: list[object] = []
+    base = getattr(grpc.aio if shop.runner else grpc, f"{kind.title().replace('_', '')}ClientInterceptor")
+    passing = type("Passing", (base,), {f"intercept_{kind}": intercept_async if shop.runner else intercept})()
+    if shop.runner:
+        shop.configure(interceptors=[passing])
+    else:
+        own, shop.channel = shop.channel, grpc.intercept_channel(shop.channel, passing)
+    with pytest.raises(NoInstance, match="service prices"):
+        shop.call(kind)
+    if not shop.runner:
+        assert seen == [(grpc.StatusCode.UNAVAILABLE, True, False)]
+        if kind.endswith("unary"):
+            future = getattr(shop.channel, kind)("/shop.Prices/any").future(b"")
+            assert (future.code(), type(future.exception())) == (grpc.StatusCode.UNAVAILABLE, NoInstance)
+        shop.add()
+        own.close()
+        with pytest.raises(nacos_core.SettingsError, match="is closed"):
+            shop.call(kind)
+
+
 def test_stream_outlives_the_registration_of_its_instance(shop: Shop) -> None:
     old = shop.add()
 

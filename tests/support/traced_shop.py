@@ -140,17 +140,25 @@ def serve_http(client, tracer, stack):
 
 def serve_grpc(client, tracer, stack):
     def echo(_request, context):
+        names = [name for name, _ in context.invocation_metadata()]
+        if len(set(names)) < len(names):
+            return f"repeated names in {names}".encode()
+        if "fails-once" in names and not refused:
+            refused.append(names)
+            context.abort(grpc.StatusCode.UNAVAILABLE, "busy")
         return dict(context.invocation_metadata()).get(tracer.header, "none").encode()
 
     def stream(request, context):
         yield echo(request, context)
 
-    server = grpc.server(ThreadPoolExecutor(2))
+    server, refused = grpc.server(ThreadPoolExecutor(2)), []
     handlers = {
         each: getattr(grpc, f"{each}_rpc_method_handler")(echo if each.endswith("unary") else stream) for each in KINDS
     }
     server.add_generic_rpc_handlers([grpc.method_handlers_generic_handler("shop.Prices", handlers)])
-    port = server.add_insecure_port("127.0.0.1:0")
+    port, twin = (server.add_insecure_port("127.0.0.1:0") for _ in range(2))
+    for each in (port, twin):
+        client.naming.register("twins", "127.0.0.1", each)
     server.start()
     stack.callback(lambda: server.stop(0).wait())
     stack.enter_context(
@@ -185,12 +193,20 @@ def list_calls(client, stack):
             running = begin(channel, kind)
             return await running if kind.endswith("unary") else "".join([each async for each in running])
 
+    async def repeat_async():
+        metadata = grpc.aio.Metadata(("fails-once", "yes"))
+        async with integrations.grpc.AsyncServiceChannel(client, "twins", repeatable=["unary_unary"]) as channel:
+            answer = await channel.unary_unary("/shop.Prices/unary_unary", None, bytes.decode)(b"", metadata=metadata)
+        assert list(metadata) == [("fails-once", "yes")]
+        return answer
+
     for library in (httpx, httpx2):
         yield library.__name__, partial(get, library.Client(transport=transport))
         yield f"async {library.__name__}", partial(get_async, library)
     yield "requests", partial(get, integrations.requests.ServiceAdapter(client).session())
     yield "aiohttp", get_with_aiohttp
     yield "grpc future", lambda: channel.unary_unary("/shop.Prices/unary_unary").future(b"").result().decode()
+    yield "grpc.aio retry", repeat_async
     for kind in KINDS:
         yield f"grpc {kind}", lambda kind=kind: "".join(begin(channel, kind))
         yield f"grpc.aio {kind}", partial(call_async, kind)

@@ -5,6 +5,7 @@ connects before it sends, because a status does not tell whether a call has reac
 """
 
 import asyncio
+import inspect
 import threading
 import weakref
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -173,7 +174,10 @@ class _Callable:
 
     def _begin(self, form: str, request: Any, deadline: Deadline, *more: Any, **named: Any) -> Any:
         call = self._channels.prepare(self._method.name, can_resend=False)
-        call.find()
+        try:
+            call.find()
+        except NoInstance as failed:  # as in gRPC, a future or a stream fails only when it is read
+            return failed
         attempt = self._connect(call, deadline)
         try:
             send = getattr(self._method.on(attempt.link.channel), form)
@@ -305,7 +309,9 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
             base = getattr(grpc.aio, f"{method.kind.title().replace('_', '')}ClientInterceptor")
             interceptor = type("Interceptor", (base,), {f"intercept_{method.kind}": intercept})()
             interceptors = [*self._interceptors, interceptor]
-            self._fronts.append(grpc.aio.insecure_channel("unused.invalid", interceptors=interceptors))
+            # A tracer wraps this function. It traces the channels to the instances, and would add its headers twice.
+            open_untraced = inspect.unwrap(grpc.aio.insecure_channel)
+            self._fronts.append(open_untraced("unused.invalid", interceptors=interceptors))
             self._methods[method] = method.on(self._fronts[-1])
         return self._methods[method]
 
@@ -314,7 +320,7 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
         if isinstance(name := details.method, bytes):  # an interceptor may have changed it
             name = name.decode()
         method = method._replace(name=name)
-        named = {name: getattr(details, name) for name in ("metadata", "credentials", "wait_for_ready")}
+        named = {name: getattr(details, name) for name in ("credentials", "wait_for_ready")}
         call = self._channels.prepare(method.name, can_resend=is_unary)
         await call.find_async()
         while True:
@@ -322,7 +328,8 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
             try:
                 if not await _connect(attempt.link, deadline) and attempt.retry_unconnected():
                     continue
-                running = method.on(attempt.link)(request, timeout=deadline.rest_seconds, **named)
+                metadata = grpc.aio.Metadata(*(details.metadata or ()))  # a tracer adds to the object that it gets
+                running = method.on(attempt.link)(request, timeout=deadline.rest_seconds, metadata=metadata, **named)
                 if not is_unary:
                     self._channels.run(_follow(running, attempt))
                     return running

@@ -3,8 +3,9 @@
 import re
 from abc import ABC, abstractmethod
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
-from typing import Any, Final
+from collections.abc import Callable, Collection, Mapping, Sequence
+from types import TracebackType
+from typing import Any, Final, NoReturn, Self
 
 import grpc
 
@@ -32,8 +33,11 @@ type Place = tuple[Address, int, bool]
 """An instance, its port for gRPC, and whether it is called with TLS."""
 
 
-class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError):
-    """A service has no usable instance, or its instances are not known. Its code is ``UNAVAILABLE``."""
+class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError, grpc.Call, grpc.Future):  # type: ignore[misc,type-arg]
+    """A service has no usable instance, or its instances are not known. Its code is ``UNAVAILABLE``.
+
+    Like the errors of gRPC, it is also the failed call: interceptors use it as a future or a stream of responses.
+    """
 
     def __init__(self, text: str) -> None:
         grpc.aio.AioRpcError.__init__(self, grpc.StatusCode.UNAVAILABLE, grpc.aio.Metadata(), grpc.aio.Metadata(), text)
@@ -44,6 +48,45 @@ class NoInstance(balancing.NoInstance, grpc.aio.AioRpcError):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return type(self), self.args
+
+    def __iter__(self) -> Self:
+        return self
+
+    def __next__(self) -> NoReturn:
+        raise self
+
+    def result(self, timeout: float | None = None) -> NoReturn:
+        """Raise this error."""
+        raise self
+
+    def exception(self, timeout: float | None = None) -> Self:
+        """Return this error."""
+        return self
+
+    def traceback(self, timeout: float | None = None) -> TracebackType | None:
+        """Return the traceback of this error."""
+        return self.__traceback__
+
+    def add_done_callback(self, fn: Callable[[Self], object]) -> None:
+        """Call the function at once."""
+        fn(self)
+
+    def add_callback(self, callback: Callable[[], object]) -> bool:
+        """Return False, because the call has ended."""
+        return False
+
+    def time_remaining(self) -> None:  # type: ignore[override]
+        """Return None, because the call has ended."""
+
+    def done(self) -> bool:
+        """Return True."""
+        return True
+
+    def running(self) -> bool:
+        """Return False, because the call has failed before its start."""
+        return False
+
+    is_active = cancel = cancelled = running
 
 
 class Channels(Balancer, ABC):
