@@ -134,12 +134,30 @@ def test_sqlalchemy_gives_other_listeners_the_options_of_both_urls(live, is_earl
 
 
 def test_sqlalchemy_refuses_an_engine_with_its_own_creator(live):
+    followed = with_sqlalchemy.follow(sqlalchemy.create_engine("sqlite://"), live, lambda _: "sqlite://")
     with closing(sqlite3.connect(":memory:")) as own:
-        engine = with_sqlalchemy.follow(
-            sqlalchemy.create_engine("sqlite://", creator=lambda: own), live, lambda _: "sqlite://"
-        )
-        with pytest.raises(SettingsError, match="creator"):
-            engine.connect()
+        for engine in (
+            sqlalchemy.create_engine("sqlite://", creator=lambda: own),
+            sqlalchemy.create_engine("sqlite://", creator=lambda: sqlite3.connect("/no/such/file")),
+            sqlalchemy.create_engine("sqlite://", pool=followed.pool),
+            create_async_engine(
+                "postgresql+psycopg://", async_creator=lambda: asyncio.get_running_loop().create_future()
+            ),
+        ):
+            with pytest.raises(SettingsError, match="creator"):
+                with_sqlalchemy.follow(engine, live, lambda _: "sqlite://")
+
+
+def test_derived_engines_show_the_present_url(nacos_client, live, tmp_path):
+    engine = sqlalchemy.create_engine(f"sqlite:///{tmp_path}/unused")
+    earlier = engine.execution_options(isolation_level="AUTOCOMMIT")
+    with_sqlalchemy.follow(engine, live, lambda it: f"sqlite:///{tmp_path}/{it.user}")
+    later = engine.execution_options(a=1).execution_options(b=2)
+    assert list(tmp_path.glob("first")) == [], "follow does not connect"
+    change(nacos_client, live, "second")
+    earlier.connect().close()
+    assert {each.url.database for each in (engine, earlier, later)} == {f"{tmp_path}/second"}
+    engine.dispose()
 
 
 def test_sqlalchemy_replaces_a_pooled_connection_and_keeps_its_own_arguments(nacos_client, live, tmp_path):

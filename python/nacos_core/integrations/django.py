@@ -4,15 +4,20 @@
 for each new connection and at each check of an old one, so the entry brings itself up to date whenever it is read.
 """
 
+import hashlib
 import threading
 import weakref
 from collections.abc import Callable, Mapping
 from typing import Any, Final
+from uuid import uuid4
 
+from django.apps import apps
 from django.conf import settings as django_settings
 from django.core.signals import request_started
 from django.db import connections
 from django.db.backends.signals import connection_created
+from django.db.models.signals import class_prepared
+from django.utils.module_loading import import_string
 
 from nacos_core.client.live import LiveSettings
 from nacos_core.errors import SettingsError
@@ -22,6 +27,8 @@ _PARAMETERS: Final = ("NAME", "USER", "PASSWORD", "HOST", "PORT")
 _MARK: Final = "FOLLOWS"
 """The key with the index of an entry's reader, and with the login that it has read last. Django pickles entries."""
 _RUN_SECONDS_MAX: Final = 1.0
+_OWN_KEYGEN: Final = "NACOS_CORE_CACHALOT_QUERY_KEYGEN"
+"""The setting that keeps the project's former value of ``CACHALOT_QUERY_KEYGEN``."""
 
 type _Login = dict[str, Any]
 
@@ -54,11 +61,17 @@ def follow[Value](settings: LiveSettings[Value], describe: Callable[[Value], Map
     _readers.append(read)
     connection_created.connect(_note_connection)
     request_started.connect(_adopt_copies)
+    class_prepared.connect(_configure_cachalot)
     return _Entry(entry | latest[1] | {_MARK: (len(_readers) - 1, latest[1])})
 
 
 def _take_login(entry: Mapping[str, Any]) -> _Login:
     return {key: entry.get(key, "") for key in _PARAMETERS}
+
+
+def _name_database(entry: Mapping[str, Any]) -> str:
+    """Return a text for all that decides which rows a query gets. Users can have their own schemas and policies."""
+    return repr([str(entry.get(key, "")) for key in _PARAMETERS if key != "PASSWORD"])
 
 
 class _Reading(threading.local):
@@ -74,7 +87,8 @@ class _Entry(dict[str, Any]):
     def __init__(self, entry: Mapping[str, Any]) -> None:
         super().__init__(entry)
         self._lock, self._reading = threading.RLock(), _Reading()
-        self._connections = weakref.WeakSet[Any]()
+        self._connections = weakref.WeakKeyDictionary[Any, str]()
+        """The database that each connection has opened."""
 
     def __getitem__(self, key: str) -> Any:
         self._refresh()
@@ -104,9 +118,16 @@ class _Entry(dict[str, Any]):
     def add(self, connection: Any) -> None:
         """Note a new connection. It is obsolete if the login has changed while it connected."""
         with self._lock:
-            self._connections.add(connection)
-            if self._reading.login not in (None, _take_login(self.copy())):
+            self._connections[connection] = uuid4().hex  # the database of an obsolete connection is unknown
+            if self._reading.login not in (None, login := _take_login(self.copy())):
                 connection.close_at = 0
+            if connection.close_at != 0:
+                self._connections[connection] = _name_database(login)
+
+    def find_database(self, connection: Any) -> str:
+        """Return the database that answers the next query. An open connection keeps its own until it is replaced."""
+        opened = None if connection.connection is None else self._connections.get(connection)
+        return opened or _name_database(self.copy())
 
     def _refresh(self) -> None:
         index, old = super().__getitem__(_MARK)
@@ -145,3 +166,26 @@ def _note_connection(connection: Any, **_: object) -> None:
     _adopt_copies()
     if isinstance(connection.settings_dict, _Entry):
         connection.settings_dict.add(connection)
+
+
+def _configure_cachalot(**_: object) -> None:
+    """Set the keys of django-cachalot. Models load after the settings, and before that package reads them."""
+    if apps.is_installed("cachalot") and not hasattr(django_settings, _OWN_KEYGEN):
+        own = getattr(django_settings, "CACHALOT_QUERY_KEYGEN", "cachalot.utils.get_query_cache_key")
+        setattr(django_settings, _OWN_KEYGEN, own)
+        django_settings.CACHALOT_QUERY_KEYGEN = f"{__name__}._compute_query_key"
+        if apps.ready:  # the first model of a script
+            import_string("cachalot.settings.cachalot_settings").reload()
+
+
+def _compute_query_key(compiler: Any) -> Any:
+    """Return the key of a query in django-cachalot, which itself knows only the alias of a database.
+
+    An invalidation would not do: processes that share a cache change at different times, or while they are stopped.
+    The keys of tables stay, so a write invalidates the results from all addresses of one database.
+    """
+    key = import_string(getattr(django_settings, _OWN_KEYGEN))(compiler)
+    if _MARK not in (entry := compiler.connection.settings_dict):
+        return key
+    database = entry.find_database(compiler.connection) if isinstance(entry, _Entry) else _name_database(entry)
+    return hashlib.sha256(f"{key} {database}".encode()).hexdigest()

@@ -1,9 +1,11 @@
 """An engine of SQLAlchemy whose login follows the settings (docs/reference/python.md#databases)."""
 
+import threading
+import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Final
 
-from sqlalchemy import URL, Dialect, Engine, event, make_url
+from sqlalchemy import URL, Connection, Dialect, Engine, event, make_url
 from sqlalchemy.exc import DisconnectionError
 from sqlalchemy.pool import ConnectionPoolEntry
 
@@ -16,6 +18,18 @@ if TYPE_CHECKING:
 _URL: Final = "nacos_core.url"
 _PARTS: Final = {"host": "host", "port": "port", "user": "username", "password": "password", "dbname": "database"}
 """Options that stand for a part of a URL, and would override it."""
+_BYPASSED: Final = "this engine cannot follow the settings: it connects through its own creator or pool"
+
+
+class _Reached(Exception):
+    """A trial connection has reached the listener that directs it."""
+
+
+class _Trial(threading.local):
+    engine: Engine | None = None
+
+
+_trial: Final = _Trial()
 
 
 def follow[Value, AnyEngine: Engine | AsyncEngine](
@@ -29,6 +43,9 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
 
     Args:
         describe: returns the URL for a value of the settings.
+
+    Raises:
+        SettingsError: the engine has its own ``creator`` or ``pool``.
     """
     target = engine if isinstance(engine, Engine) else engine.sync_engine
     own_url = target.url
@@ -39,16 +56,34 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
         kept = {name: each for name, each in own_url.query.items() if not getattr(url, _PARTS.get(name, ""), None)}
         return url.set(drivername=own_url.drivername, query={**kept, **url.query})
 
+    engines = weakref.WeakSet([target])  # ``execution_options`` copies the URL into a new engine, where tracers read it
+
+    def show(url: URL) -> None:
+        for each in list(engines):
+            each.url = url
+
+    @event.listens_for(target, "set_engine_execution_options")
+    def note_derived(derived: Engine, _options: object = None) -> None:
+        engines.add(derived)
+        derived.url = target.url
+
+    @event.listens_for(target, "engine_connect")
+    def note_derived_earlier(connection: Connection) -> None:
+        if connection.engine not in engines:
+            note_derived(connection.engine)
+
     earlier = [each for each in target.dialect.dispatch.do_connect if event.contains(target, "do_connect", each)]
 
     @event.listens_for(target, "do_connect")
     def direct(
         dialect: Dialect, entry: ConnectionPoolEntry | None, arguments: list[Any], named: dict[str, Any]
     ) -> None:
+        if _trial.engine is target:
+            raise _Reached
         described = describe(settings.value)
         if entry is not None:
             entry.info[_URL] = described
-        target.url = url = complete(described)
+        show(url := complete(described))
         own = {name: each for name, each in named.items() if name not in first or first[name] != each}
         arguments[:], from_url = dialect.create_connect_args(url)
         named.clear()
@@ -61,12 +96,31 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
     @event.listens_for(target, "connect")
     def refuse_bypass(_connection: object, entry: ConnectionPoolEntry) -> None:
         if _URL not in entry.info:
-            raise SettingsError("this engine cannot follow the settings: it connects through its own creator or pool")
+            raise SettingsError(_BYPASSED)
 
     @event.listens_for(target, "checkout")
     def replace_outdated(_connection: object, entry: ConnectionPoolEntry, _proxy: object) -> None:
         if entry.info.get(_URL) != describe(settings.value):
             raise DisconnectionError("the settings have another URL")
 
-    target.url = complete(describe(settings.value))
+    _refuse_own_creator(target)
+    show(complete(describe(settings.value)))
     return engine
+
+
+def _refuse_own_creator(engine: Engine) -> None:
+    """Let a copy of the pool connect, as a pool hides its creator. The usual one stops before it opens anything."""
+    pool = engine.pool.recreate()
+    _trial.engine = engine
+    try:
+        pool.connect().close()
+    except _Reached:
+        return
+    except SettingsError:
+        raise
+    except Exception as error:
+        raise SettingsError(_BYPASSED) from error
+    finally:
+        _trial.engine = None
+        pool.dispose()
+    raise SettingsError(_BYPASSED)

@@ -20,7 +20,11 @@ SUPPORT = Path(patience.__file__).parent
 
 
 def run_program(name, *arguments):
-    command = [sys.executable, "-m", f"support.{name}", *map(str, arguments)]
+    return run_python("-m", f"support.{name}", *arguments)
+
+
+def run_python(*arguments):
+    command = [sys.executable, *map(str, arguments)]
     environment = clean_environment()
     done = subprocess.run(command, cwd=SUPPORT.parent, env=environment, capture_output=True, text=True, check=False)
     assert (done.returncode, done.stderr) == (0, "")
@@ -32,7 +36,7 @@ def test_each_integration_works_and_is_traced(node, tmp_path, tracer):
     results = run_program("traced_shop", tracer, node.url, tmp_path)
     uploads = [case for case in results if " stream_" in case] if tracer == "Sentry" else []
     assert {results.pop(case)["answer"] for case in uploads} <= {"none"}, "Sentry traces no stream of requests"
-    assert len(results) + len(uploads) == 17
+    assert len(results) + len(uploads) == 18
     for case, result in results.items():
         expected = f"{tmp_path}/second" if case in ("django", "sqlalchemy") else result["trace"]
         assert (expected in result["answer"], result["spans"] > 0) == (True, True), (case, result)
@@ -70,6 +74,61 @@ def test_django_packages_know_sqlite(node, tmp_path):
     result = run_program("django_neighbours", node.url, tmp_path, *entries)
     assert result == {"queries": 1, "connector": "SqliteBackupConnector", "has_table": True}
     assert not (tmp_path / "a").exists()
+
+
+CACHING = """
+import json, sqlite3, sys, django, nacos_core
+from contextlib import closing
+from django.conf import settings
+from nacos_core.integrations.django import follow
+from support.patience import wait_until
+
+address, folder, case = sys.argv[1:]
+for name in "ab":
+    with closing(sqlite3.connect(f"{folder}/{name}")) as database:
+        database.executescript(f"CREATE TABLE shop_item (id, name); INSERT INTO shop_item VALUES (1, '{name}')")
+client = nacos_core.connect(address)
+client.config.publish("db.yaml", "name: a")
+live = client.config.live("db.yaml", dict)
+entry = follow(live, lambda it: {"ENGINE": "django.db.backends.sqlite3", "NAME": f"{folder}/{it['name']}"})
+keyed = []
+def own_key(compiler):
+    keyed.append(compiler)
+    return compiler.as_sql()[0]
+more = {"CACHALOT_QUERY_KEYGEN": "__main__.own_key"} if case == "own keys" else {}
+apps = ["cachalot"] + ["django.contrib.contenttypes"] * (case != "script")
+settings.configure(DATABASES={"default": entry}, INSTALLED_APPS=apps, **more)
+django.setup()
+from django.db import close_old_connections, connection, models
+
+class Item(models.Model):
+    name = models.TextField()
+    class Meta:
+        app_label = "shop"
+
+def read():
+    return Item.objects.get().name
+
+def change(name):
+    client.config.publish("db.yaml", f"name: {name}")
+    wait_until(lambda: live.value["name"] == name)
+
+connection.ensure_connection()
+change("b")
+names = [read()]  # the request ends on its connection
+close_old_connections()
+names.append(read())
+change("a")
+close_old_connections()
+names.append(read())
+print(json.dumps([names, connection.connection is None, bool(keyed)]))
+"""
+
+
+@pytest.mark.parametrize("case", ["project", "script", pytest.param("own keys", marks=pytest.mark.thorough)])
+def test_cachalot_keeps_the_rows_of_databases_apart(node, tmp_path, case):
+    names, is_cached, has_own_keys = run_python("-c", CACHING, node.url, tmp_path, case)
+    assert (names, is_cached, has_own_keys) == (["a", "b", "a"], True, case == "own keys")
 
 
 @pytest.mark.external
