@@ -123,11 +123,11 @@ def test_reads_leave_the_cache_and_count_a_reconnection_when_the_node_is_back(no
         assert client.counters.reconnections == 1
 
 
-def use_cache(folder: Path, servers: str, text: str | None = None) -> str | None:
-    """Save a text, or forget it if it is empty. Return the one in the cache."""
+def use_cache(folder: Path, servers: str, text: str | None = None, used: str = "") -> str | None:
+    """Save a text from the servers in ``used``, or forget it if it is empty. Return the one in the cache."""
 
     async def work() -> str | None:
-        cache = Cache(folder, parse_servers(servers))
+        cache = Cache(folder, parse_servers(servers), parse_servers(used) if used else ())
         if text is not None:
             await (cache.save("config", KEY, text) if text else cache.forget("config", KEY))
         return await cache.load("config", KEY, str)
@@ -143,12 +143,50 @@ def test_clusters_share_a_folder_but_no_value(tmp_path):
     assert (use_cache(tmp_path, "a,b,c"), use_cache(tmp_path, "d")) == ("real", "fake")
 
 
-def test_cache_follows_a_list_that_keeps_one_address(tmp_path):
-    use_cache(tmp_path, "a,b,localhost", "old")
-    assert [use_cache(tmp_path, each) for each in ("b,a", "https://B:8848/nacos,d", "127.0.0.1")] == 3 * ["old"]
-    use_cache(tmp_path, "b,d", "new")
-    assert [use_cache(tmp_path, each) for each in ("a,b,localhost", "d,e", "a")] == ["new", "new", None]
-    assert use_cache(tmp_path, "d,e", "") is use_cache(tmp_path, "b,d") is None
+def test_cache_follows_a_list_that_keeps_the_address_that_has_answered(tmp_path):
+    use_cache(tmp_path, "a,b,localhost", "old", used="localhost")
+    assert [use_cache(tmp_path, each) for each in ("127.0.0.1", "https://localhost:8848/nacos,d")] == 2 * ["old"]
+    assert use_cache(tmp_path, "a,b") is None
+
+
+def test_latest_value_or_removal_counts_whichever_member_has_sent_it(tmp_path):
+    for used in ("a", "b", "a,b", "c", "a"):
+        assert use_cache(tmp_path, "a,b,c", f"from {used}", used) == f"from {used}"
+    assert len(list(tmp_path.glob("*/config/*"))) == 3
+    assert use_cache(tmp_path, "a,b,c", "", used="b") is None
+    assert use_cache(tmp_path, "a,b,c", "again", used="c") == "again"
+
+
+@pytest.mark.parametrize("used", ["prod", "prod,stage", ""])
+@pytest.mark.parametrize("text", ["of prod", ""])
+def test_list_of_two_clusters_gives_and_takes_no_value(tmp_path, used, text):
+    use_cache(tmp_path, "stage,prod", "of prod", used)
+    assert use_cache(tmp_path, "stage") is None
+    use_cache(tmp_path, "stage", "of stage")
+    use_cache(tmp_path, "stage,prod", text, used)
+    assert use_cache(tmp_path, "stage") == "of stage"
+
+
+@pytest.mark.usefixtures("skipped_waits")
+def test_cluster_keeps_its_cache_after_a_start_with_a_mixed_list(node: NodeThread, new_node: NodeThread, tmp_path):
+    def read(servers: str, **options) -> tuple[str, object]:
+        with nacos_core.connect(servers, cache=tmp_path / "cache") as client:
+            return client.config.get("k.yaml").text, client.config.live("k.yaml", dict, **options).value["a"]
+
+    for name, each in (("stage", new_node), ("prod", node)):
+        with nacos_core.connect(each.url) as client:
+            client.config.publish("k.yaml", f"a: {name}")
+    assert read(address := new_node.url) == ("a: stage", "stage")
+    new_node.stop()
+    assert read(f"{address},{node.url}", check=lambda it: it["a"] != "prod") == ("a: prod", "stage")
+    node.stop()
+    with nacos_core.connect(node.url, cache=tmp_path / "cache") as client:
+        assert client.config.get("k.yaml").text == "a: prod"
+        with pytest.raises(Unreachable):  # its only version was rejected, and the last valid one is that of stage
+            client.config.live("k.yaml", dict)
+    node.start()
+    assert read(f"{address},{node.url}") == ("a: prod", "prod")
+    assert read(address) == ("a: stage", "stage")
 
 
 def test_cache_without_a_cluster_serves_until_a_cluster_replaces_it(tmp_path):

@@ -246,7 +246,7 @@ async def run_client(
         on_push=lambda type, body: _push(client, type, body),
         on_move=lambda target: naming.register_before_move(target),
     )
-    disk_cache = Cache(None if cache is None else Path(cache), servers)
+    disk_cache = Cache(None if cache is None else Path(cache), servers, session.used_servers)
     naming: Services = Services(session, disk_cache, namespace, chance)
     async with aclosing(session), open_tasks() as tasks:
         config = Configurations(session, disk_cache, namespace, tasks)
