@@ -12,7 +12,6 @@ import _socket
 import _thread
 import atexit
 import os
-import select
 import sys
 import threading
 from collections.abc import Callable
@@ -195,9 +194,11 @@ def _park(loop: Loop) -> None:
     _parked.append((reading, writing))
     loop.call_soon_threadsafe(wait, context=Context())
     until = monotonic_seconds() + _PAUSE_SECONDS
+    pause = original(_thread, "allocate_lock")()  # gevent's `sleep` would switch to another greenlet
+    pause.acquire()
     with suppress(OSError):
         while reading.recv(1, _socket.MSG_PEEK | _socket.MSG_DONTWAIT) and monotonic_seconds() < until:
-            original(select, "select")([], [], [], _POLL_SECONDS)  # gevent must not switch to another greenlet
+            pause.acquire(timeout=_POLL_SECONDS)
 
 
 def _end_parking() -> None:
