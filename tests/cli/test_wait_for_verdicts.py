@@ -10,6 +10,7 @@ import nacos_core
 from nacos_core import cli
 from nacos_core.cli.changes import verdicts
 from support import stopped
+from support.commands import Commands
 from support.patience import wait_until
 
 NAME = "app.yaml"
@@ -91,3 +92,18 @@ def test_missing_verdict_needs_a_person(client, run, monkeypatch) -> None:
         wait_until(lambda: client.config.delivery(NAME).clients)
         code, text = run("config", "set", NAME, "pool: 2")
     assert (code, "verdicts on app.yaml are missing" in text) == (6, True)
+
+
+def test_rejection_by_a_person_is_shown_and_fails_no_command(server, run) -> None:
+    def check() -> None:
+        assert "(interactive)" in commands.ok("config", "delivery", NAME)
+        assert "1 interactive client" in commands.ok("status")
+        assert "1 rejected by a person" in commands.ok("changes", "show", "change-2")
+
+    commands = Commands(server.url)
+    with nacos_core.connect(server.address, labels={"interactive": "true"}) as notebook:
+        notebook.config.live(NAME, Pool, check=lambda new: new.pool < 50)
+        assert run("config", "set", NAME, "pool: 99")[0] == 0
+        wait_until(lambda: "rejected" in commands.run("config", "delivery", NAME).out)
+        check()
+    check()

@@ -49,7 +49,7 @@ JSON_KEYS = f"[{JSON_KEY}]"
 PART = history.Part([], 1, 2)
 JSON_PART = '{"events":[],"totalCount":1,"completeSince":2}'
 REPORT = Report(1, 2, [], readers={"b", "c", "a"})
-JSON_REPORT = '[1,2,[],[],false,false,["a","b","c"],{},[],{},[],[],[]]'
+JSON_REPORT = '[1,2,[],[],false,false,["a","b","c"],{},[],{},[],[],[],[]]'
 """0.7.0 ignores its last element, and that of a `ClientReport`."""
 ENTRY = AuditEntry(1, "t", "u", "a", "b", "o")
 JSON_ENTRY = '{"id":1,"time":"t","user":"u","address":"a","action":"b","object":"o"}'

@@ -65,6 +65,13 @@ def main(out: Printer, client: BlockingClient, only: str) -> int:
             for it in found.rejections
         ]
         out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
+    if people := found.interactive_rejections[:_SHOWN_COUNT]:
+        out.heading("Configurations that a person has rejected, as in a notebook", "yellow")
+        rows = [
+            (_name(it.group, it.data_id), it.namespace, count_of(it.interactive_rejected_count, "interactive client"))
+            for it in people
+        ]
+        out.table(("CONFIGURATION", "NAMESPACE", "REJECTED BY"), rows)
     if found.violations:
         out.heading("Contents that violate their schema: correct them, or remove the schema", "red")
         out.text(*(f"{each.item.partition('/')[0]}: {each.text}" for each in found.violations[:_SHOWN_COUNT]))

@@ -31,5 +31,7 @@ CHECKS_IN_THE_LOG: Final = 9
 publication without them is refused if its configuration has a schema or is encrypted."""
 SHARES: Final = 9
 """Log, snapshots: a service can have a share, from which the core derives the weights of its lists."""
+STEPS_KEEP_THEIR_CANARIES: Final = 9
+"""Log: when a step of a rollout begins, the canaries of the earlier steps do not count as behind."""
 LEADERS_KEEP_THEIR_LEASE: Final = 9
 """Log: the lock of a leader does not end with its connection, nor when another client releases it."""

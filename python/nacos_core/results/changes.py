@@ -81,6 +81,8 @@ class ChangeClients(msgspec.Struct, rename="camel"):
     """Gray releases of these configurations. Their clients are counted too, although they lack the change."""
     silent_member_count: int = 0
     """Members that did not respond. Their clients are missing."""
+    interactive_rejected_count: int = 0
+    """Interactive clients that have rejected it, such as notebooks. They are no trouble."""
 
 
 class ChangeRow(msgspec.Struct, rename="camel"):

@@ -315,11 +315,13 @@ class DeliverySummary(msgspec.Struct, rename="camel"):
     applied_count: int = 0
     """Listeners that have reported that they use their version."""
     rejected_count: int = 0
-    """Clients that have rejected a current version, including those that do not listen."""
+    """Applications that have rejected a current version, including those that do not listen."""
     warned_count: int = 0
     """Clients that have applied their version with a warning."""
     warning: str = ""
     """That of one of them."""
+    interactive_rejected_count: int = 0
+    """Interactive clients that have rejected a current version, such as notebooks. They are no trouble."""
 
     changed_at = OptionalTime("modify_time")
 

@@ -16,7 +16,7 @@ class Overview(msgspec.Struct, rename="camel"):
     """The faults of the cluster, with their remedies."""
     services: list[TroubledService] = []
     rejections: list[DeliverySummary] = []
-    """Configurations that clients reject."""
+    """Configurations that applications reject."""
     unknown: list[str] = []
     """What could not be checked, and why."""
     open_changes: list[ChangeRow] = []
@@ -38,6 +38,8 @@ class Overview(msgspec.Struct, rename="camel"):
     """Services in which one version gets all calls, because the other one cannot serve."""
     unchecked_endpoints: list[UncheckedInstance] = []
     """Fixed addresses of MCP servers that have no health check. That is no trouble."""
+    interactive_rejections: list[DeliverySummary] = []
+    """Configurations that people have rejected, as in a notebook. That is no trouble."""
 
     @property
     def is_well(self) -> bool:

@@ -102,6 +102,7 @@ def describe_clients(clients: ChangeClients | None) -> str:
     details = {
         "{} applied": clients.applied_count,
         "{} rejected": clients.rejected_count,
+        "{} rejected by a person (interactive)": clients.interactive_rejected_count,
         "some may have a gray release instead": clients.gray_count,
         "members without an answer: {}": clients.silent_member_count,
     }

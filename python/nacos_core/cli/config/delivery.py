@@ -53,7 +53,11 @@ def show(out: Printer, client: BlockingClient, data_id: str, group: str) -> int:
         names = ", ".join(place.clients[:_NAMED_COUNT]) + rest
         out.note(f"waiting for {data_id} in {place.describe(asked)}, which lacks it: {names}")
     _note_limits(out, found, has_received=bool(counts["received"]))
-    return REFUSED if counts["rejected"] else DONE
+    rejecting: list[ListeningClient | OtherRejection] = [
+        *found.other_rejections,
+        *(each for each in found.clients if each.state == "rejected"),
+    ]
+    return DONE if all(each.is_interactive for each in rejecting) else REFUSED
 
 
 def _list_waiting(out: Printer, client: BlockingClient, data_id: str, group: str) -> list[Waiting]:

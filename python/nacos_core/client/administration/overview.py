@@ -77,6 +77,7 @@ async def _add_rejections(remote: Remote, namespace: str, overview: Overview) ->
     for member in found.unchecked_members:
         overview.unknown.append(f"stale applications: {member} has too many to name")
     overview.rejections = [each for each in found.items if each.rejected_count]
+    overview.interactive_rejections = [each for each in found.items if each.interactive_rejected_count]
     overview.warnings = [each for each in found.items if each.warned_count]
     if found.silent_member_count:
         overview.unknown.append(f"rejections: no answer from {count_of(found.silent_member_count, 'member')}")

@@ -84,6 +84,8 @@ class Receivers(msgspec.Struct):
     applied_count: int = 0
     rejected_count: int = 0
     """This includes clients that do not listen, such as those that have failed at their start."""
+    interactive_rejected_count: int = 0
+    """People, who are not in ``rejected_count``."""
 
 
 read_clients: Final = msgspec.json.Decoder(list[ListeningClient]).decode
@@ -169,7 +171,8 @@ class _Tally:
         """Count the reports that their members could not count, once for each client."""
         for report in keep_latest(self.uncounted[key]):
             if report.outcome == "rejected":
-                self.found[key].rejected_count += 1
+                self.found[key].rejected_count += not report.is_interactive
+                self.found[key].interactive_rejected_count += report.is_interactive
             else:
                 self.unmatched.setdefault(key, Counter())[report.ip, report.md5] += 1
 

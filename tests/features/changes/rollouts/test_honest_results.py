@@ -84,6 +84,37 @@ async def test_canary_that_ends_in_order_is_replaced(fleet):
     assert (await fleet.until())["state"] == "finished"
 
 
+@story
+async def test_jobs_that_have_ended_stay_in_the_evidence(fleet):
+    await fleet.add(3, polls=False, verdict="applied")
+    await fleet.start("new", steps="30,100")
+    for count in (1, 2):
+        with trio.fail_after(60):
+            while len(fleet.having_seen("new")) < count:  # noqa: ASYNC110
+                await trio.sleep(0.25)
+        await trio.sleep(0.5)
+        await next(each for each in fleet.having_seen("new") if not each._life.cancel_called).end_in_order()
+    found = await fleet.until()
+    assert found["state"] == "waiting"
+    assert found["evidence"]["summary"].startswith("watched 2 clients at 2 addresses")
+
+
+@pytest.mark.parametrize("servers_count", [0, 1])
+@story
+async def test_result_counts_each_client_that_has_applied(fleet, servers_count):
+    jobs = await fleet.add(4, polls=False, verdict="applied")
+    for each in jobs * servers_count:
+        await fleet.add(1, polls=False, verdict="applied", ip=each.ip)
+    await fleet.start("new", steps="50,100", pauseSeconds=6)
+    for step in (1, 2):
+        begun = await fleet.until(step=step)
+        assert begun["selected"]["behindCount"] <= 2, "the canaries of earlier steps have the version"
+        await trio.sleep(1)
+        await next(it for it in jobs if "new" in it.seen and not it._life.cancel_called).end_in_order()
+    evidence = (await fleet.until())["evidence"]
+    assert [evidence[each + "Count"] for each in ("clients", "addresses", "applied")] == [4 + 4 * servers_count, 4, 4]
+
+
 @pytest.mark.parametrize(("label", "state"), [({}, "finished"), ({"app_interactive": "false"}, "taken-back")])
 @story
 async def test_person_is_shown_and_decides_nothing(fleet, label, state):
@@ -125,6 +156,7 @@ async def test_hung_canary_stays_named_until_it_returns(fleet, is_aborted):
         await fleet.do("POST", "cs/rollout/abort")
     await trio.sleep(70)
     assert await count() == (4, 1, [canary.ip])
+    assert "have returned" not in json.dumps(await fleet.do("GET", "change", id=started["changeId"]))
     canary.is_frozen = False
     canary.restart()
     await trio.sleep(1)

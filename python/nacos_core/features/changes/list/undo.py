@@ -34,7 +34,7 @@ NAMED_COUNT_MAX: Final = 10
 _WITHOUT_EFFECT: Final = {
     **dict.fromkeys(("draft", "open", "scheduled"), "it is not applied yet, so withdraw or reject it"),
     **dict.fromkeys(("rejected", "withdrawn"), "it was never applied"),
-    **dict.fromkeys(("taken-back", "aborted"), "its clients have returned to the formal version already"),
+    **dict.fromkeys(("taken-back", "aborted"), "it has never become the formal version"),
 }
 
 

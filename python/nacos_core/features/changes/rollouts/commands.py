@@ -6,6 +6,7 @@ from msgspec.structs import replace
 
 from nacos_core.common.diagnostics import refusal
 from nacos_core.common.names import Key
+from nacos_core.domain.releases import STEPS_KEEP_THEIR_CANARIES
 from nacos_core.domain.rollouts.checks import NAMES, Checks
 from nacos_core.domain.rollouts.plan import RELEASE
 from nacos_core.domain.values.rules import VALUE_BYTES_MAX
@@ -374,7 +375,10 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
             if isinstance(outcome := state.apply_command(release, index, now_ms), NotApplied):
                 return _hold(rollout, with_cause(say("step-refused"), verbatim(outcome.text)))
         count = sum(share.selects(each.position) for each in self.baseline.addresses)
-        is_next = self.step > rollout.step
+        is_next, behind_count = self.step > rollout.step, count
+        if state[VersionState].used >= STEPS_KEEP_THEIR_CANARIES:
+            added = (each for each in self.baseline.addresses if not rollout.share.selects(each.position))
+            behind_count = sum(share.selects(each.position) for each in added)
         return replace(
             rollout,
             release_digest=digest_release(find_release(state.hub.configs, rollout.key, RELEASE)),
@@ -389,7 +393,7 @@ class BeginRound(Decision, frozen=True, tag="rollout.round"):
             baseline=self.baseline,
             sick=(),
             unsteady=(),
-            selected=Tally(count, behind=count if is_next else 0),
+            selected=Tally(count, behind=behind_count if is_next else 0),
             others=Tally(len(self.baseline.addresses) - count),
             usual=self.others if is_next and self.others.count else rollout.usual,
             is_cleared=False,

@@ -31,7 +31,7 @@ class Verdict(msgspec.Struct, frozen=True, array_like=True):
 
 
 class Evidence(msgspec.Struct, frozen=True, array_like=True):
-    """The evidence of one rollout. Its counts concern the clients with the new version in the latest round."""
+    """The evidence of one rollout. It counts the canaries of the latest round, and those that have ended in order."""
 
     checks: Checks = Checks()
     verdicts: tuple[Verdict, ...] = ()

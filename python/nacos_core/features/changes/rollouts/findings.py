@@ -81,6 +81,9 @@ class Findings:
         self._whole = self._compare(None, self._is_canary)
         self.selected, self.others = self._whole.selected, self._whole.others
         self.canaries = set(self._whole.canaries)
+        finished_count = len({ip for ip, _ in survey.finished} - self.canaries)
+        self.watched = msgspec.structs.replace(self.selected, count=self.selected.count + finished_count)
+        """``selected`` with the addresses whose clients have applied the version and ended. They decide nothing."""
         self._comparisons = [self._whole]
         if len(rollout.cohorts) > 1:
             self._comparisons = [self._compare(each, each.ips) for each in rollout.cohorts]

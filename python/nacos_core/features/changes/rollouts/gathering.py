@@ -23,11 +23,14 @@ def gather(rollout: Rollout, stored: Evidence, survey: Survey, readings: Reading
     listening = {ip for ip, each in survey.addresses.items() if each.listeners_count}
     unheard = survey.readers.union(set(stored.unheard).difference(survey.departed.values())) - listening
     dying = {ip for ip, count in survey.deaths.items() if is_calm and count >= DEATHS_COUNT_MIN}.union(stored.dying)
+    counted, connections = stored.count_clients(canaries), {it for each in canaries for it in each.connections}
+    applied = {each.ip for each in canaries if each.ip in survey.applied}.union(ip for ip, _ in survey.finished)
     return replace(
-        stored.count_clients(canaries),
+        counted,
+        clients_count=counted.clients_count + sum(each not in connections for _, each in survey.finished),
         verdicts=verdicts,
         has_check_failed=stored.has_check_failed or has_failed,
-        applied_count=sum(each.ip in survey.applied and each.ip not in survey.rejections for each in canaries),
+        applied_count=len(applied - survey.rejections.keys()),
         rejected_count=len(survey.rejections),
         rejection=survey.rejections[min(survey.rejections)] if survey.rejections else "",
         unheard=tuple(sorted(unheard)[:SUSPECTS_COUNT_MAX]),

@@ -168,7 +168,7 @@ class _Evaluation:
         """Members of the baseline that have not answered."""
         self._is_recovering = self._is_disturbance_recent()
         self._found = Findings(rollout, survey, is_recovering=self._is_recovering)
-        self._head = _head(rollout, self._found.selected, self._found.others)
+        self._head = _head(rollout, self._found.watched, self._found.others)
 
     def decide(self) -> AnyDecision | None:
         """Return the command of the first rule that applies."""
@@ -323,7 +323,7 @@ class _Evaluation:
         rollout, found = self._rollout, self._found
         down = self._survey.down.intersection(rollout.baseline.members)
         unsteady = sorted(down.difference(rollout.unsteady))
-        is_same = found.selected == rollout.selected and found.others == rollout.others
+        is_same = found.watched == rollout.selected and found.others == rollout.others
         if is_same and not (reason or found.sick or unsteady):
             return None
         return NoteRollout(**self._head, reason=reason or "", sick=tuple(found.sick), unsteady=tuple(unsteady))
@@ -391,7 +391,7 @@ def _describe_reach(steps: Sequence[int], share: Share, addresses: Sequence[Addr
 
 def _repeat(rollout: Rollout, survey: Survey, found: Findings, repeats_count: int, reason: Reason) -> AnyDecision:
     """Watch the step again. Addresses that have not recovered stay on record, unless new ones have replaced them."""
-    head, share = _head(rollout, found.selected, found.others), rollout.share
+    head, share = _head(rollout, found.watched, found.others), rollout.share
     addresses = {each.ip: each for each in survey.find_usable()}
     if rollout.phase == "running" and _lacks_canaries(share, survey.cohorts, addresses):
         choice = choose(share, survey, rollout.steps[rollout.step - 1])

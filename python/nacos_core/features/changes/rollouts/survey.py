@@ -83,6 +83,8 @@ class Report(msgspec.Struct, array_like=True):
     """Addresses whose ``sync`` gets the new version, and has neither applied nor rejected it yet."""
     departures: set[tuple[str, str, int]] = set()
     """Clients of this round that have applied their version and ended in order: address, application, connection."""
+    finished: set[tuple[str, int]] = set()
+    """Clients of all rounds that have applied the new version and ended in order: address, connection."""
 
 
 class Survey(msgspec.Struct, frozen=True):
@@ -111,6 +113,7 @@ class Survey(msgspec.Struct, frozen=True):
     cohorts: list[Cohort] = []
     departed: dict[int, str] = {}
     """The addresses of ``Report.departures``, by their connections."""
+    finished: set[tuple[str, int]] = set()
 
     def with_cohorts(self, keys: Sequence[Key], reports: Mapping[str, Report], ports: Ports) -> Survey:
         """Return the survey with the cohorts of the configurations that its reports are about."""
@@ -221,6 +224,7 @@ def combine(
         applied=united.applied,
         rejections=united.rejections,
         departed={connection: ip for ip, _, connection in united.departures},
+        finished=united.finished,
     )
 
 
@@ -234,6 +238,7 @@ def _unite(reports: Iterable[Report]) -> Report:
         united.readers |= each.readers
         united.trying |= each.trying
         united.departures |= each.departures
+        united.finished |= each.finished
         united.applied |= each.applied
         united.rejections |= each.rejections
     return united

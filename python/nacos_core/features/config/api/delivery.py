@@ -203,10 +203,13 @@ async def find_deliveries(call: Call, asked: FindDeliveries) -> FoundDeliveries:
     def add(key: Key) -> None:
         counts = found[key]
         is_wanted = asked.group in key[1] and asked.name in key[2]
-        has_trouble = counts.behind_count or counts.rejected_count or key in warnings
+        has_trouble = (
+            counts.behind_count or counts.rejected_count or counts.interactive_rejected_count or key in warnings
+        )
         if is_wanted and (has_trouble or not asked.is_behind) and may(context, call.request, "r", "config", key):
             summary = DeliverySummary(*key, False, 0, counts.count, counts.behind_count)
             summary.applied_count, summary.rejected_count = counts.applied_count, counts.rejected_count
+            summary.interactive_rejected_count = counts.interactive_rejected_count
             for row in warnings.get(key, ()):
                 summary.warned_count += int(row.clients_count)
                 summary.warning = row.first_warning

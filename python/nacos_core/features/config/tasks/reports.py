@@ -50,10 +50,11 @@ class ReportService:
             self._host.keep_running("reports", self._expire)
 
     def find_rejected(self) -> dict[tuple[Key, str], list[ClientReport]]:
-        """Return the rejections of versions that clients still get, by configuration and MD5."""
+        """Return the applications' rejections of versions that clients still get, by configuration and MD5."""
         found: defaultdict[tuple[Key, str], list[ClientReport]] = defaultdict(list)
         for key, report in self._reports.find_rejections():
-            found[key, report.md5].append(report)
+            if not report.is_interactive:
+                found[key, report.md5].append(report)
         configs = self._context.hub.configs
         return {(key, md5): reports for (key, md5), reports in found.items() if md5 in find_served(configs, key)}
 

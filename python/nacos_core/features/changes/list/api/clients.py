@@ -35,6 +35,7 @@ async def count_clients(call: Call, index: Index, rows: Sequence[tuple[ChangeRow
             total.behind_count += counts.behind_count
             total.applied_count += counts.applied_count
             total.rejected_count += counts.rejected_count
+            total.interactive_rejected_count += counts.interactive_rejected_count
 
     def count(row: ChangeRow, builder: RowBuilder) -> Iterator[None]:
         formal = (each.key for each in builder.items if each.type == "config" and not each.release)

@@ -25,6 +25,7 @@ from nacos_core.server.context import Context
 
 _NOTE_SECONDS: Final = 0.5
 """Interval in which a member notes that it runs."""
+_FINISHED_COUNT_MAX: Final = 5000
 
 
 class Reporter:
@@ -36,6 +37,8 @@ class Reporter:
         self._notes = context.own(Notes)
         self._aliases: set[tuple[str, str]] = set()
         self._aliases_lock = trio.Lock()
+        self._finished: dict[int, set[tuple[str, int]]] = {}
+        """``Report.finished`` by the id of the rollout, which may last longer than their reports."""
 
     async def run(self) -> None:
         """Keep the notes up to date until cancelled."""
@@ -52,6 +55,7 @@ class Reporter:
             self._notes.note_disturbance(now)
         self._notes.note_running(now)
         self._notes.forget_ended()
+        self._finished = {each.id: self._finished.get(each.id, set()) for each in active.values()}
         rollouts = {key: each for each in active.values() for key in self._rollouts.find_keys(each)}
         readers = self._context.hub.configs.take_readers(RELEASE, list(rollouts))
         for rollout, found in zip(rollouts.values(), readers, strict=True):
@@ -137,7 +141,7 @@ class Reporter:
         served = self._context.hub.configs.served(*key, RELEASE)
         if served is None or not rollout.step:
             return
-        md5 = served.md5
+        md5, finished = served.md5, self._finished.get(rollout.id, set())
 
         def add(each: ClientReport) -> None:
             if each.md5 != md5 or each.reported_ms < rollout.started_ms or len(each.ip) > ADDRESS_CHARACTERS_MAX:
@@ -146,10 +150,13 @@ class Reporter:
                 return
             if each.outcome == "applied":
                 report.applied.add(each.ip)
+                if each.is_last and each.is_connection and len(finished) < _FINISHED_COUNT_MAX:
+                    finished.add((each.ip, checksum_of(each.client)))
             else:
                 report.rejections[each.ip] = each.reason
 
         await self._context.background.for_each(self._context.own(ClientReports).find(key), add)
+        report.finished |= finished
         report.trying |= self._find_trying(key, md5)
 
     def _find_trying(self, key: Key, md5: str) -> set[str]:
