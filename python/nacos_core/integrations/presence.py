@@ -18,7 +18,15 @@ from nacos_core.client import ClientError, Instance, environment, hooks
 from nacos_core.client.blocking import BlockingClient, connect
 from nacos_core.client.naming import check_types
 from nacos_core.errors import SettingsError
-from nacos_core.integrations.readiness import ASK_SECONDS, VALID_SECONDS, Readiness, Ready, check_ready
+from nacos_core.integrations.readiness import (
+    ASK_SECONDS,
+    NO_ANSWER,
+    VALID_SECONDS,
+    Readiness,
+    Ready,
+    check_ready,
+    withdraw,
+)
 from nacos_core.integrations.targets import SECURE_KEY
 from nacos_core.system.clock import monotonic_seconds
 
@@ -70,11 +78,15 @@ class Presence:
         self._group, self._cluster, self._weight = group, cluster, weight
         self._client, self._owns_client = client, client is None
         self._registered: Address | None = None
-        self._deregistered_at = -inf
+        self._is_listed = False
+        """False while the registered instance is withdrawn."""
+        self._reason = ""
+        """The last one of ``withdraw``."""
+        self._unlisted_at = -inf
         self._left = threading.Event()
         self._lock = threading.Lock()
         self._address_ended = threading.Event()
-        """Set when the registered address is removed or replaced."""
+        """Set when the registered address is withdrawn, removed or replaced."""
 
     def open(self) -> None:
         """Prepare for ``join``. Invalid settings of the client raise an error here, which stops the application."""
@@ -93,22 +105,22 @@ class Presence:
                 left.wait(ASK_SECONDS)
             answers.put(False)
 
-        def take_answer() -> bool:
+        def take_answer() -> bool | None:
             try:
                 while True:
                     answer = answers.get(timeout=VALID_SECONDS)
                     if answers.empty():
                         return answer
             except Empty:
-                return False
+                return None
 
         def follow() -> None:
             is_joined = False
             try:
                 while not left.is_set() and not (is_joined and self._ready is None):
-                    if self._ready is not None and not take_answer():
+                    if self._ready is not None and not (answer := take_answer()):
                         is_joined = False
-                        self.withdraw()
+                        self.withdraw(NO_ANSWER if answer is None else "")
                     elif not is_joined and not (is_joined := self.join(listeners)):
                         attempted.set()
                         left.wait(RETRY_SECONDS)
@@ -137,7 +149,7 @@ class Presence:
             try:
                 servers = [each.host for each in self._client._running().client._session.servers]
                 address = (self._ip or find_ip(hosts, servers), port)
-                if address != self._registered:
+                if address != self._registered or not self._is_listed:
                     self._register(self._client, address)
                     if not self._ip and address[0] not in hosts:
                         follow = partial(self._follow_network, address[0], listeners, self._address_ended)
@@ -147,29 +159,42 @@ class Presence:
                 return False
             return True
 
-    def withdraw(self) -> None:
-        """Remove the instance until the next ``join``, because the application cannot serve."""
+    def withdraw(self, reason: str) -> None:
+        """Take the instance out of the lists until the next ``join``. ``reason`` is empty if it is logged already."""
         with self._lock:
-            if self._registered is not None and not self._left.is_set():
+            if self._left.is_set() or self._client is None:
+                return
+            if reason and reason != self._reason:
+                _logger.warning("the application cannot serve for service %s: %s", self.service, reason)
+            self._reason = reason
+            if self._is_listed:
                 _logger.warning("leaving service %s until the application can serve again", self.service)
-                self._deregister()
+                self._withdraw(self._client)
 
-    def leave(self, *, drain: bool) -> None:
-        """Remove the instance. With ``drain``, then wait while callers may still choose it."""
+    def leave(self, *, drain: bool, failure: Exception | None = None) -> None:
+        """Remove the instance. With ``drain``, then wait while callers may still choose it.
+
+        After a ``failure``, the instance ends with its connection, so that the server counts a loss.
+        """
         with self._lock:
             self._left.set()
+            if failure is not None and self._client is not None:
+                self._withdraw(self._client)
+                self._registered = None
+                with suppress(ClientError):
+                    self._client._running().client.naming._note_end(failure)
             self._deregister()
             if self._owns_client and self._client is not None:
                 self._client.close()
                 self._client = None
         if drain:
-            threading.Event().wait(max(0.0, self._deregistered_at + self.drain_seconds - monotonic_seconds()))
-            self._deregistered_at = -inf
+            threading.Event().wait(max(0.0, self._unlisted_at + self.drain_seconds - monotonic_seconds()))
+            self._unlisted_at = -inf
 
     def _follow_network(self, ip: str, listeners: Sequence[Address], ended: threading.Event) -> None:
         """Choose the address again if this machine loses it."""
         while not ended.wait(RETRY_SECONDS):
-            if is_foreign(ip):
+            if is_foreign(ip) and not ended.is_set():
                 self.join(listeners)
 
     def _register(self, client: BlockingClient, address: Address) -> None:
@@ -182,19 +207,34 @@ class Presence:
             metadata=self._metadata,
             or_later=True,
         )
-        self._deregister()  # of an earlier address
+        if address != self._registered:
+            self._deregister()
         self._registered, self._address_ended = address, threading.Event()
+        self._is_listed, self._reason = True, ""
         _logger.info("%s port %d is an instance of service %s", *address, self.service)
+
+    def _withdraw(self, client: BlockingClient) -> None:
+        if self._is_listed and self._registered is not None:
+            try:
+                running, place = client._running(), (*self._registered, self._group, self._cluster)
+                running.wait_for(withdraw(running.client.naming, self.service, *place))
+            except ClientError as error:
+                _logger.warning("cannot leave service %s now: %s", self.service, error)
+            self._note_unlisted()
+
+    def _note_unlisted(self) -> None:
+        self._address_ended.set()
+        if self._is_listed:
+            self._is_listed, self._unlisted_at = False, monotonic_seconds()
 
     def _deregister(self) -> None:
         address, self._registered = self._registered, None
-        self._address_ended.set()
         if address is not None and self._client is not None:
             try:
                 self._client.naming.deregister(self.service, *address, group=self._group, cluster=self._cluster)
             except ClientError as error:
                 _logger.warning("cannot leave service %s now: %s", self.service, error)
-            self._deregistered_at = monotonic_seconds()
+        self._note_unlisted()
 
 
 def announce_end() -> None:

@@ -11,7 +11,10 @@ from typing import Final
 import anyio
 import anyio.from_thread
 import anyio.lowlevel
+from msgspec.structs import replace
 
+from nacos_core.client import NamingClient, ServerRefused
+from nacos_core.domain.naming.model import NOT_READY_ABILITY, NOT_READY_KEY
 from nacos_core.errors import SettingsError
 
 ASK_SECONDS: Final = 1.0
@@ -19,6 +22,7 @@ ASK_SECONDS: Final = 1.0
 ANSWER_SECONDS: Final = 5.0
 """An application that needs longer for its answer is not ready."""
 VALID_SECONDS: Final = ASK_SECONDS + ANSWER_SECONDS
+NO_ANSWER: Final = f"ready has not answered within {ANSWER_SECONDS:g} s"
 _BODY_SECONDS: Final = 1.0
 
 type Ready = Callable[[], bool | Awaitable[bool]] | str
@@ -52,14 +56,14 @@ class Readiness:
         self._reason = ""
 
     def ask(self, ended: threading.Event) -> bool:
-        """Return whether the application is ready. An error counts as a no, and is logged unless it has ``ended``."""
+        """Return whether the application is ready. An error counts as a no. Log each new reason until ``ended``."""
         try:
             answer = self._call()
-            reason, level = "" if answer else f"ready returned {answer!r}", logging.INFO
+            reason = "" if answer else f"ready returned {answer!r}"
         except Exception as error:
-            reason, level = f"ready raised {type(error).__name__}: {error}", logging.WARNING
+            reason = f"ready raised {type(error).__name__}: {error}".removesuffix(": ")
         if reason and reason != self._reason and not ended.is_set():
-            _logger.log(level, "this process is not ready for service %s: %s", self._service, reason)
+            _logger.warning("this process is not ready for service %s: %s", self._service, reason)
         self._reason = reason
         return not reason
 
@@ -73,6 +77,23 @@ class Readiness:
                 return await answer
 
         return anyio.run(wait) if self._loop is None else anyio.from_thread.run(wait, token=self._loop)
+
+
+async def withdraw(naming: NamingClient, service: str, ip: str, port: int, group: str, cluster: str) -> None:
+    """Take an instance that cannot serve out of the lists, until it is registered again.
+
+    It stays registered, so that a drain lasts and the server can tell this from a planned stop. Unhealthy is not
+    enough: Dubbo and the protection threshold call such instances. At Nacos, disabled is not enough either, because
+    any edit by an operator overrides it. There the instance is removed.
+    """
+    key = naming._namespace, group, service
+    own = [each for each in naming._registered.of(key) if (each.ip, each.port, each.cluster) == (ip, port, cluster)]
+    if own and naming._session.find_connection(NOT_READY_ABILITY):
+        marked = replace(own[0], healthy=False, enabled=False, metadata=own[0].metadata | {NOT_READY_KEY: "true"})
+        with suppress(ServerRefused):  # a removal passes all limits
+            await naming._add(key, [marked], or_later=True)
+            return
+    await naming.deregister(service, ip, port, group=group, cluster=cluster)
 
 
 async def ask_health_url(url: str) -> str:

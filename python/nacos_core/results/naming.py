@@ -19,6 +19,8 @@ def describe_address(ip: str, port: int) -> str:
     return join_address(ip, port) if port else ip
 
 
+CHECK_ENDED: Final = "check turned off"
+"""The detail of ``operator`` if the result of a health check has ended with that check."""
 _REASONS: Final = {
     "connection-closed": "connection closed",
     "connection-silent": "connection silent",
@@ -28,6 +30,7 @@ _REASONS: Final = {
     "heartbeats-refused": "heartbeats refused",
     "check-failed": "check failed",
     "check-passed": "check passed",
+    "not-ready": "not ready",
     "member-lost": "member lost",
     "member-returned": "member returned",
 }
@@ -84,6 +87,8 @@ class Event(msgspec.Struct, rename="camel", kw_only=True):
             return "omitted from its batch" if self.kind == "left" else "set by its client"
         if not self.detail:
             return words
+        if self.reason == "operator" and self.detail == CHECK_ENDED:
+            return self.detail
         if self.reason in ("heartbeats-refused", "check-failed"):
             return f"{words}: {_CAUSES.get(self.detail, self.detail)}"
         return f"{words} by {self.detail}" if self.reason == "drained" else f"{words} {self.detail}"

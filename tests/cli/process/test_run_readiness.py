@@ -7,6 +7,7 @@ import pytest
 import trio
 import trio.testing
 
+import nacos_core
 from nacos_core.cli.agents.registration import Registration
 from support.agents import open_agents
 from support.patience import wait_until
@@ -43,10 +44,16 @@ def test_the_registration_follows_the_health_url(agents, origin):
     wait_until(lambda: agents.read("log").count('" 503') > 1)
     assert not naming.list("shop").hosts
     answer("200")
-    wait_until(lambda: naming.list("shop").hosts)
+    ip = wait_until(lambda: naming.list("shop").hosts)[0].ip
     answer("302")
     agents.wait_for("leaving shop, because its health URL answers with status 302")
     wait_until(lambda: not naming.list("shop").hosts)
+    with nacos_core.connect(agents.server.url) as client:
+        assert [each.reason for each in client.cluster.overview().services] == ["not-ready"]
+        client.naming.drain(ip, int(port), cache_seconds=0)
+        answer("200")
+        wait_until(lambda: client.naming.history("shop").events[0].kind == "healthy")
+    assert not naming.list("shop").hosts
 
 
 @pytest.mark.parametrize("words", [("--health-url", "/health"), ("--register", "shop:1", "--health-url", "health")])

@@ -150,7 +150,8 @@ def test_pushes_match_the_recorded_ones(replay: Replay) -> None:
         if "abilityTable" in each["body"]:  # these are newer than the recorded server
             each["body"]["abilityTable"] |= dict.fromkeys(("agent", "agentCardV1", "mcpDraftRelease"), True)
             each["body"]["abilityTable"] |= dict.fromkeys(("radV1", "radWatchV1"), False)
-            each["body"]["abilityTable"] |= dict.fromkeys(("configReports", "fileReports", "requestIds"), True)  # ours
+            ours = "configReports", "fileReports", "notReadyInstances", "requestIds"
+            each["body"]["abilityTable"] |= dict.fromkeys(ours, True)
     others = []
     for ours in replay.pushes:
         if expected and corresponds(ours, expected[0]):

@@ -33,8 +33,16 @@ while os.path.exists("hang"):
     open("hanging", "w").close()
     time.sleep(0.05)
 
+if os.path.exists("crash"):
+    os._exit(3)  # as gunicorn's workers do after an error
+is_cold = os.path.exists("cold")
+
 def is_ready():
+    global is_cold
     open("asked", "a").write(".")
+    if is_cold := is_cold and os.path.exists("cold"):
+        open("warming", "a").write(".")
+        return False
     return not os.path.exists("unready")
 
 async def is_ready_async():
@@ -46,6 +54,9 @@ def wsgi(request, start):
 
 async def plain(scope, receive, send):
     global loop
+    if scope["type"] == "http":
+        await send({"type": "http.response.start", "status": 200})
+        return await send({"type": "http.response.body", "body": str(os.getpid()).encode()})
     loop = asyncio.get_running_loop()
     for step in ("startup", "shutdown"):
         await receive()
@@ -66,6 +77,10 @@ def write_hook(folder: Path, arguments: str = "") -> None:
 
 def count_marks(path: Path) -> int:
     return len(path.read_text()) if path.exists() else 0
+
+
+def list_troubles(client: Any) -> list[tuple[str, str]]:
+    return [(each.state, each.reason) for each in client.cluster.overview().services]
 
 
 @pytest.fixture
@@ -99,9 +114,70 @@ def test_instance_leaves_while_no_worker_has_loaded(end: str, node: NodeThread, 
         else:
             os.kill(int(old), signal.SIGKILL)
         wait_until(lambda: client.naming.select_one("model") is None)
+        assert list_troubles(client) == [("down", "not-ready")]
         (tmp_path / "hang").unlink()
         wait_until(lambda: client.naming.select_one("model"))
         wait_until(lambda: http.get("http://model/").text != old)
+
+
+@pytest.mark.thorough
+def test_reload_that_ends_the_master_is_a_failure(node: NodeThread, client: Any, tmp_path: Path) -> None:
+    with serve(tmp_path, node.url, f"{GUNICORN} model:wsgi") as server:
+        wait_until(lambda: client.naming.select_one("model"))
+        (tmp_path / "crash").touch()
+        server.send_signal(signal.SIGHUP)
+        assert server.wait(PATIENCE_S)
+        wait_until(lambda: list_troubles(client) == [("down", "connection-closed")])
+
+
+@pytest.mark.thorough
+def test_sigterm_removes_the_instance_while_old_workers_hang(node: NodeThread, client: Any, tmp_path: Path) -> None:
+    with serve(tmp_path, node.url, f"{GUNICORN} --graceful-timeout 600 model:wsgi") as server:
+        instance = wait_until(lambda: client.naming.select_one("model"))
+        (tmp_path / "model.py").write_text("import time\nopen('hanging', 'w').close()\ntime.sleep(600)")
+        server.send_signal(signal.SIGHUP)
+        wait_until(lambda: (tmp_path / "hanging").exists() and client.naming.select_one("model") is None)
+        (tmp_path / "model.py").write_text(MODEL)
+        server.send_signal(signal.SIGHUP)
+        assert wait_until(lambda: client.naming.select_one("model")) == instance
+        server.terminate()
+        wait_until(lambda: client.naming.select_one("model") is None)
+        assert (server.poll(), list_troubles(client)) == (None, [])
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(
+    ("options", "name"),
+    [
+        ("model:wsgi", "is_ready"),
+        ("-k uvicorn.workers.UvicornWorker model:plain", "is_ready_async"),
+        pytest.param("-k asgi model:plain", "is_ready_async", marks=pytest.mark.slow),
+        pytest.param("-k gevent model:wsgi", "is_ready", marks=pytest.mark.slow),
+        pytest.param("--threads 2 model:wsgi", "is_ready", marks=pytest.mark.slow),
+    ],
+)
+def test_new_worker_gets_no_call_until_it_is_ready(
+    options: str, name: str, node: NodeThread, client: Any, tmp_path: Path
+) -> None:
+    def call() -> set[str]:
+        return {httpx.get(f"http://{instance.ip}:{instance.port}", trust_env=False).text for _ in range(20)}
+
+    write_hook(tmp_path, f"ready='model:{name}', drain_seconds=0")
+    with serve(tmp_path, node.url, f"{GUNICORN} --graceful-timeout 600 {options}") as server:
+        instance = wait_until(lambda: client.naming.select_one("model"))
+        old = call()
+        (tmp_path / "cold").touch()
+        server.send_signal(signal.SIGTTIN)
+        wait_until(lambda: count_marks(tmp_path / "warming") > 1)
+        assert call() == old
+        (tmp_path / "cold").unlink()
+        wait_until(lambda: call() - old)
+        (tmp_path / "cold").touch()
+        (tmp_path / "warming").unlink()
+        server.send_signal(signal.SIGTTIN)
+        wait_until((tmp_path / "warming").exists)
+        server.terminate()
+        assert server.wait(PATIENCE_S) == 0, "a waiting worker stops too"
 
 
 @pytest.mark.thorough
@@ -168,7 +244,14 @@ def test_block_follows_ready(failure: str, nacos_client: Any, caplog: Any) -> No
             works.set()
             wait_until(lambda: nacos_client.naming.list("model").hosts)
         assert not nacos_client.naming.list("model").hosts
-    assert ("OSError: no database" in caplog.text) == (failure == "error")
+    reasons = {"false": "ready returned False", "error": "OSError: no database", "hang": "not answered within 5 s"}
+    assert any(reasons[failure] in each.getMessage() for each in caplog.records if each.levelname == "WARNING")
+
+
+def test_start_that_is_not_ready_is_logged_and_no_trouble(client: Any, caplog: Any) -> None:
+    with Registered("model", client=client, ip="10.0.0.1", port=80, ready=lambda: False):
+        assert list_troubles(client) == []
+    assert [each.levelname for each in caplog.records if "ready returned False" in each.getMessage()] == ["WARNING"]
 
 
 def test_async_block_asks_in_its_own_loop(backend: str, nacos_client: Any) -> None:

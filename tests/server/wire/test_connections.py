@@ -25,6 +25,7 @@ def test_abilities_are_sent_only_to_clients_that_sent_theirs(new_node: NodeThrea
             "lock",
             "configReports",
             "fileReports",
+            "notReadyInstances",
             "requestIds",
             "mcp",
             "mcpDraftRelease",

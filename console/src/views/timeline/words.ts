@@ -30,6 +30,8 @@ const REASONS: Record<string, Name> = {
   "heartbeat": "heartbeat",
   "check-failed": "checkFailed",
   "check-passed": "checkPassed",
+  "not-ready": "notReady",
+  "ready": "ready",
   "operator": "operator",
   "drained": "drained",
   "member-lost": "memberLost",

@@ -17,7 +17,7 @@ from nacos_core.common.addresses import join_address
 from nacos_core.domain.naming.drain_limits import WAIT_SECONDS_MAX
 from nacos_core.errors import NacosCoreError, StartError
 from nacos_core.integrations.presence import find_ip, is_foreign, is_local
-from nacos_core.integrations.readiness import ask_health_url
+from nacos_core.integrations.readiness import ask_health_url, withdraw
 
 _PROBE_SECONDS: Final = 1.0
 _STARTING_PROBE_SECONDS: Final = 0.2
@@ -57,6 +57,8 @@ class Registration:
         if not self.ip and is_local(hosts):
             self._addresses[_LOOPBACK] = _LOOPBACK
         self._registered: str | None = None
+        self._is_listed = False
+        """False while the registered instance is withdrawn."""
         self._trouble = ""
         """Why the last probe has failed."""
 
@@ -81,11 +83,12 @@ class Registration:
                 await anyio.sleep(_PROBE_SECONDS)
                 misses_count = 0 if await self._probe() else misses_count + 1
             self.out.note(f"leaving {self.service}, because {self._trouble}")
-            await self._deregister(ip)
+            await self._withdraw(ip)
 
     async def drain(self) -> None:
         """Leave the service, and return when callers have had their time."""
-        if (ip := self._registered) is None:
+        if (ip := self._registered) is None or not self._is_listed:
+            await self.leave()
             return
         is_in_pod = self.cache_seconds is None and "KUBERNETES_SERVICE_HOST" in os.environ
         with anyio.move_on_after(_POD_DRAIN_SECONDS if is_in_pod else inf) as limit:
@@ -148,7 +151,9 @@ class Registration:
         return None
 
     async def _register(self, ip: str) -> bool:
-        self._registered = ip  # a signal may come before the answer
+        if self._registered != ip:
+            await self.leave()
+        self._registered, self._is_listed = ip, True  # a signal may come before the answer
         try:
             await self.client.naming.register(
                 self.service,
@@ -160,11 +165,18 @@ class Registration:
                 metadata=dict(self.metadata),
             )
         except NacosCoreError as error:
-            self._registered = None
+            self._is_listed = False
             self.out.note(f"cannot register in {self.service} yet: {error}")
             return False
         self.out.note(f"registered {join_address(ip, self.port)} in {self.service}")
         return True
+
+    async def _withdraw(self, ip: str) -> None:
+        try:
+            await withdraw(self.client.naming, self.service, ip, self.port, self.group, self.cluster)
+        except NacosCoreError as error:
+            self.out.note(f"cannot leave {self.service} now: {error}")
+        self._is_listed = False
 
     async def _deregister(self, ip: str) -> None:
         self._registered = None

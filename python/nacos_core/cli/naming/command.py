@@ -20,6 +20,7 @@ from nacos_core.cli.shared.writing import consent_option
 from nacos_core.client.errors import ClientError
 from nacos_core.common.addresses import join_address
 from nacos_core.common.wording import action
+from nacos_core.domain.naming.model import NOT_READY_KEY
 
 if TYPE_CHECKING:
     from nacos_core import BlockingClient, Instance, Service
@@ -247,6 +248,7 @@ def _print_service(
     for each, site in zip(hosts, sites, strict=True):
         *first, metadata = _row(each)
         state = "unreachable" if _is_unreachable(each) else "" if each.enabled else "disabled"
+        state = "not-ready" if state == "disabled" and NOT_READY_KEY in each.metadata else state
         state = state or ("unchecked" if (each.ip, each.port, each.cluster) in unchecked else "")
         if state == "unchecked" and each.healthy:
             first[-1] = "unknown"

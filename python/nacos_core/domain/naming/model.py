@@ -8,6 +8,10 @@ from nacos_core.common.shares import Share
 from nacos_core.errors import InvalidParameter
 
 DEFAULT_CLUSTER = "DEFAULT"
+NOT_READY_KEY = "preserved.not.ready"
+"""Metadata of an instance that its client has disabled, because the process runs but cannot serve."""
+NOT_READY_ABILITY = "notReadyInstances"
+"""Entry in the table of abilities: the server never lists such an instance, even if an operator enables it."""
 
 
 def short_repr(value: msgspec.Struct, *names: str) -> str:

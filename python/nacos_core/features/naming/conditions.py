@@ -21,7 +21,8 @@ if TYPE_CHECKING:
 RECENT_MS: Final = 3_600_000
 """Older events matter only through the stored condition."""
 RESTART_MS: Final = 120_000
-"""After a planned stop of all its instances, a service with subscribers has this time to return."""
+"""After a planned stop of all its instances, a service with subscribers has this time to return. So have
+instances that are not ready while others serve, as during a reload."""
 SMALL_LOSS_MS: Final = 86_400_000
 """A loss that is too small for a state adds to the further ones within this time."""
 
@@ -59,6 +60,8 @@ class Facts(msgspec.Struct):
     listed_count: int = 0
     unhealthy_count: int = 0
     """Of the enabled instances."""
+    unready_count: int = 0
+    """Addresses whose processes run but cannot serve, unless they are drained or an operator has disabled them."""
     idle_reason: str = ""
     """Why healthy, enabled instances get no calls, if there are any: ``weight-0`` or ``share-0``."""
     has_subscribers: bool = False
@@ -77,8 +80,14 @@ def assess(stored: Condition, facts: Facts, now_ms: int) -> Condition:
         found = replace(found, lost_count=lost_count, counted_ms=max(found.counted_ms, facts.last_event_ms))
     if facts.idle_reason and not facts.serving_count and found.departed_ms >= found.dismissed_ms:
         return replace(found, state="down", reason=facts.idle_reason)
-    if found.reason in ("weight-0", "share-0"):
+    if found.reason in ("weight-0", "share-0", "not-ready"):
         found = replace(found, reason="")
+    if facts.unready_count * 3 > facts.unready_count + facts.serving_count:
+        since_ms = facts.departures_ms.get("registered", found.departed_ms)
+        has_lasted = now_ms - since_ms >= RESTART_MS or stored.state != "well"
+        if since_ms >= found.dismissed_ms and (has_lasted or not facts.serving_count):
+            state: State = "degraded" if facts.serving_count else "down"
+            return replace(found, state=state, departed_ms=since_ms, reason="not-ready")
     if found.lost_count * 3 > found.expected_count:
         return replace(found, state="degraded" if facts.serving_count else "down")
     if not facts.serving_count:
@@ -115,6 +124,7 @@ def _count_losses(stored: Condition, facts: Facts, now_ms: int) -> Condition:
 def is_needed(condition: Condition, facts: Facts, now_ms: int) -> bool:
     """Return whether a later assessment could differ without this condition."""
     is_hidden = condition.dismissed_ms > 0 and facts.listed_count > 0 and not facts.serving_count
+    is_hidden |= condition.dismissed_ms > 0 and facts.unready_count > 0
     kept_ms = SMALL_LOSS_MS if condition.lost_count else RECENT_MS
     return condition.state != "well" or is_hidden or now_ms - condition.counted_ms <= kept_ms
 

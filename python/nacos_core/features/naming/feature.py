@@ -9,6 +9,7 @@ from typing import Final
 import trio
 
 from nacos_core import _core
+from nacos_core.domain.naming.model import NOT_READY_ABILITY
 from nacos_core.features.naming import commands, conditions, instance_log, shares
 from nacos_core.features.naming import nearest as nearest_rules
 from nacos_core.features.naming.api import (
@@ -189,6 +190,7 @@ FEATURE: Final = Feature(
         unchecked,
         weights,
     ],
+    abilities={NOT_READY_ABILITY: True},
     open=_open,
     steps=_steps,
     start=_start,

@@ -1,12 +1,13 @@
 """The history of instances as people read it: the members' parts as one list, and each reason in words."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 import msgspec
 
 from nacos_core.common.names import Key
+from nacos_core.features.naming.losses import apply_event
 from nacos_core.limits import INSTANCE_EVENTS_COUNT_MAX
 from nacos_core.results.naming import Event, describe_address
 
@@ -14,6 +15,7 @@ DEPARTURES_COUNT_MAX: Final = 2000
 """Departures in the part of one member. The last one of each service has precedence."""
 _SAME_LOSS_MS: Final = 60_000
 """Members that report the loss or the return of an instance within this time mean the same one."""
+_TWINS: Final = {"unhealthy": "disabled", "disabled": "unhealthy", "healthy": "enabled", "enabled": "healthy"}
 
 
 class EventsQuestion(msgspec.Struct, array_like=True):
@@ -75,7 +77,34 @@ def merge(parts: Mapping[str, Part]) -> list[Recorded]:
         else:
             newer[name] = event
             merged.append(event)
-    return merged
+    return list(_name_readiness(merged))
+
+
+def _name_readiness(events: list[Recorded]) -> Iterator[Recorded]:
+    """Make one event of the two with which a client says that it cannot serve, or that it can again."""
+
+    def name(event: Recorded, kind: str) -> tuple[object, ...]:
+        return event.service, event.ip, event.port, event.cluster, event.member, event.client_port, event.time, kind
+
+    own = {name(each, each.kind) for each in events if each.reason == "registered" and each.kind in _TWINS}
+    for event in events:
+        if event.reason != "registered" or event.kind not in _TWINS or name(event, _TWINS[event.kind]) not in own:
+            yield event
+        elif event.kind in ("healthy", "unhealthy"):
+            event.reason = "ready" if event.kind == "healthy" else "not-ready"
+            yield event
+
+
+def drop_repeated_arrivals(events: list[Recorded]) -> list[Recorded]:
+    """Omit the further registrations of a serving instance: by other workers, or over a new connection."""
+    faults: dict[tuple[str, str], set[str]] = {}
+    kept = []
+    for event in reversed(events):
+        before = faults.get(place := (event.address, event.cluster))
+        if event.kind != "arrived" or before != set():
+            kept.append(event)
+        faults[place] = apply_event(before or set(), event)
+    return kept[::-1]
 
 
 def _is_same(newer: Recorded, older: Recorded) -> bool:

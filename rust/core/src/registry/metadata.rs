@@ -21,6 +21,8 @@ pub const CLIENT_BEAT_KEY: &str = "enableClientBeat";
 pub const DRAINED_KEY: &str = "preserved.drained";
 /// The user who drained an instance, if one is known.
 pub const DRAINED_BY_KEY: &str = "preserved.drained.by";
+/// Marks an instance that its client has disabled, because the process runs but cannot serve.
+pub const NOT_READY_KEY: &str = "preserved.not.ready";
 
 /// Number of recent metadata that a thread offers for sharing, and their maximum size.
 const RECENT_COUNT: usize = 64;

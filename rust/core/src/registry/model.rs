@@ -1,6 +1,6 @@
 //! Instances and their publishers.
 
-use super::metadata::{DRAINED_BY_KEY, DRAINED_KEY, Metadata};
+use super::metadata::{DRAINED_BY_KEY, DRAINED_KEY, Metadata, NOT_READY_KEY};
 use compact_str::CompactString;
 use std::fmt;
 
@@ -88,6 +88,11 @@ impl Instance {
     /// Return whether this registration was taken offline before its process stops.
     pub fn is_drained(&self) -> bool {
         !self.enabled && self.metadata.get(DRAINED_KEY).is_some()
+    }
+
+    /// Return whether the process of this registration has said that it cannot serve.
+    pub fn is_not_ready(&self) -> bool {
+        !self.enabled && self.metadata.get(NOT_READY_KEY).is_some()
     }
 
     /// Return the user who drained this registration, which may be empty, or `None` if it is not drained.

@@ -2,7 +2,7 @@
 //! instance registers again. It is removed some time after the instance, and much later if no instance ever appears
 //! (protocol/semantics.md section 1, "Metadata overlay").
 
-use super::metadata::Metadata;
+use super::metadata::{Metadata, NOT_READY_KEY};
 use super::model::Instance;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -119,10 +119,14 @@ impl Overlay {
     /// Return the instance with the overridden fields.
     pub(super) fn overlaid(&self, instance: &Instance) -> Instance {
         let mut shown = instance.clone();
-        shown.enabled = self.enabled.unwrap_or(shown.enabled) && !instance.is_drained();
+        shown.enabled = self.enabled.unwrap_or(shown.enabled) && !instance.is_drained() && !instance.is_not_ready();
         shown.weight = self.weight().unwrap_or(shown.weight);
         if let Cow::Owned(metadata) = self.overlaid_metadata(instance) {
             shown.metadata = metadata;
+        }
+        if self.enabled == Some(false) && instance.is_not_ready() {
+            // It is offline as planned, so it must raise no alarm.
+            shown.metadata = shown.metadata.iter().filter(|(key, _)| *key != NOT_READY_KEY).collect();
         }
         shown
     }

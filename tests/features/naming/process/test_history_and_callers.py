@@ -190,7 +190,7 @@ def test_instance_leaves_with_its_last_worker_and_shows_an_earlier_setting(tmp_p
         for worker in reversed(workers):
             worker.register("orders", "10.0.0.1", "deregisterInstance")
         connect(node).register("orders", "10.0.0.1")
-        assert story(node, "10.0.0.1")[3:] == [
+        assert story(node, "10.0.0.1")[1:] == [
             "disabled operator 127.0.0.1",
             "left deregistered",
             "arrived registered",

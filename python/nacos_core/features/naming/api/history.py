@@ -48,7 +48,7 @@ def list_events(call: Call, asked: AskedHistory) -> Deferred:
     async def find() -> History:
         answers = await call.context.cluster_query.ask_all(EVENTS, question)
         parts, missing = answers.by_address, answers.missing
-        events = history.merge(parts)
+        events = history.drop_repeated_arrivals(history.merge(parts))
         _name_members(call.context, events)
         omitted_count = sum(part.total_count - len(part.events) for part in parts.values())
         complete_since = max(part.complete_since for part in parts.values())

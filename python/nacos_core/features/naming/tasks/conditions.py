@@ -11,7 +11,7 @@ import trio
 
 from nacos_core.common.names import Key
 from nacos_core.consensus.membership.topics import Topic
-from nacos_core.domain.naming.model import Instance
+from nacos_core.domain.naming.model import NOT_READY_KEY, Instance
 from nacos_core.errors import NacosCoreError
 from nacos_core.features.naming import conditions, history
 from nacos_core.features.naming.conditions import Condition, Conditions, Facts, NoteConditions
@@ -28,6 +28,7 @@ _PAUSE_FACTOR: Final = 20
 _PAUSE_SECONDS_MAX: Final = 15.0
 _NOTED_COUNT: Final = 500
 """Services in one command."""
+_DRAINED_KEY: Final = "preserved.drained"
 
 _read_instances: Final = msgspec.json.Decoder(list[Instance]).decode
 
@@ -66,7 +67,8 @@ class Assessment:
         failed = {key for key, each in facts.items() if each.has_new_failure(self.stored.get(key, Condition()))}
         listed = {key for key, each in idle.items() if each.ip_count}
         stopped = {key for key in facts if key in idle or context.hub.naming.service_detail(*key) is None}
-        keys = sorted(filter(is_wanted, failed.union(listed, stopped, self.stored)))
+        changed = {key for key, each in facts.items() if "registered" in each.departures_ms}  # perhaps not ready
+        keys = sorted(filter(is_wanted, failed.union(listed, stopped, changed, self.stored)))
 
         await self._add_events([key for key in keys if key in failed])
         await context.background.for_each(keys, self._count_instances)
@@ -114,6 +116,9 @@ class Assessment:
         facts.listed_count, facts.unhealthy_count = len(listed), sum(not each.healthy for each in enabled)
         shares = self._context.state[Shares]
         facts.serving_count = len({(it.ip, it.port, it.cluster) for it in enabled if shares.is_serving(key, it)})
+        unready = (it for it in listed if NOT_READY_KEY in it.metadata and _DRAINED_KEY not in it.metadata)
+        places = {(it.ip, it.port, it.cluster) for it in unready if not it.enabled}
+        facts.unready_count = len(places.difference((it.ip, it.port, it.cluster) for it in enabled))
         if idle := [each for each in enabled if each.healthy and not shares.is_serving(key, each)]:
             facts.idle_reason = "share-0" if any(each.weight > 0 for each in idle) else "weight-0"
 

@@ -33,7 +33,7 @@ from nacos_core.features.naming.switches import Switches
 from nacos_core.features.naming.tasks.health_mysql import check_mysql, is_available
 from nacos_core.features.naming.topics import UNCHECKED_COUNT_MAX
 from nacos_core.replication.proposals import Propose, Result
-from nacos_core.results.naming import UncheckedInstance
+from nacos_core.results.naming import CHECK_ENDED, UncheckedInstance
 from nacos_core.system.networks import Address, NotAllowed
 from nacos_core.system.ports import Dial, Probe
 from nacos_core.system.resources import SHORTAGE, is_shortage
@@ -52,8 +52,6 @@ HEALTH_CONNECT_SECONDS: Final = 0.5
 HEALTH_ANSWER_SECONDS: Final = 0.5
 HEALTH_MYSQL_COUNT_MAX: Final = 8
 """MySQL checks that run in parallel. Each needs a worker thread."""
-_CHECK_ENDED: Final = "check turned off"
-"""Stands in the history of instances in place of the operator's name."""
 
 
 _logger = logging.getLogger(__name__)
@@ -266,7 +264,7 @@ class HealthChecks:
             if not isinstance(result, NacosCoreError):
                 self._schedule.forget_results(watched)
 
-        change = SetHealth(watched.target.name, True, _CHECK_ENDED)
+        change = SetHealth(watched.target.name, True, CHECK_ENDED)
         self._propose(ChangeMetadata(*watched.target.service, write_change(change)), done)
         self._process_events()
 

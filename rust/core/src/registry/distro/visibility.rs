@@ -5,7 +5,8 @@
 //! registration wins: the one with the higher wall time, or with the greater owner name if the times are equal. The
 //! instance therefore stays in the list, and the list does not change when the old record is removed.
 //!
-//! Publications of two connections to the same node are both shown, as without a cluster.
+//! Publications of two connections to the same node are both shown, as without a cluster. So are those of two
+//! workers of which only one is ready: the other one must not hide it.
 
 use super::super::Registry;
 use super::super::history::Place;
@@ -38,7 +39,12 @@ impl Registry {
         for hash in distro.instance_index.take_changed_duplicates() {
             let mut rest = distro.instance_index.of(hash);
             while let Some(first) = rest.first().copied() {
-                let is_same = |entry: &(u32, u32)| same_instance(&self.publications, first, *entry);
+                let is_not_ready = |(of, at): (u32, u32)| {
+                    self.publications.get(of).value.entries.as_slice()[at as usize].instance.is_not_ready()
+                };
+                let is_same = |entry: &(u32, u32)| {
+                    same_instance(&self.publications, first, *entry) && is_not_ready(first) == is_not_ready(*entry)
+                };
                 let (group, others): (Vec<_>, Vec<_>) = rest.into_iter().partition(is_same);
                 let newest = group.iter().max_by_key(|(of, _)| distro.rank(*of));
                 let winner = newest.map(|(of, _)| distro.stamps[*of as usize].owner);
