@@ -132,3 +132,17 @@ def test_log_has_the_frames_of_a_callback_but_not_its_text(callback, caplog):
         wait_until(lambda: "keeping the last valid settings" in caplog.text)
     assert ("in count" in caplog.text, SECRET in caplog.text) == (True, False)
     assert SECRET in str(settings.error.__cause__.__context__)
+
+
+def test_logged_traceback_has_no_frame_whose_variables_hold_the_content(nacos_client, caplog) -> None:
+    """Sentry sends the local variables of each frame."""
+
+    def check(settings: dict[str, str]) -> None:
+        int(settings["pin"])
+
+    nacos_client.config.publish("pin.yaml", "pin: '12'")
+    settings = nacos_client.config.live("pin.yaml", dict[str, str], check=check)
+    nacos_client.config.publish("pin.yaml", "pin: hunter")
+    (record,) = wait_until(lambda: [each for each in caplog.records if each.exc_info])
+    assert [each.name for each in traceback.extract_tb(record.exc_info[2])] == ["check"]
+    assert settings.value == {"pin": "12"}
