@@ -183,7 +183,9 @@ def test_interceptor_gets_no_instance_as_a_failed_call(shop: Shop, kind: str) ->
         return call
 
     async def intercept_async(_: object, continuation: Any, details: Any, request: Any) -> Any:
-        return await continuation(details, request)
+        call = await continuation(details, request)
+        seen.append((await call.code(), call.done(), call.cancelled()))
+        return call
 
     seen: list[object] = []
     base = getattr(grpc.aio if shop.runner else grpc, f"{kind.title().replace('_', '')}ClientInterceptor")
@@ -194,8 +196,8 @@ def test_interceptor_gets_no_instance_as_a_failed_call(shop: Shop, kind: str) ->
         own, shop.channel = shop.channel, grpc.intercept_channel(shop.channel, passing)
     with pytest.raises(NoInstance, match="service prices"):
         shop.call(kind)
+    assert seen == [(grpc.StatusCode.UNAVAILABLE, True, False)]
     if not shop.runner:
-        assert seen == [(grpc.StatusCode.UNAVAILABLE, True, False)]
         if kind.endswith("unary"):
             future = getattr(shop.channel, kind)("/shop.Prices/any").future(b"")
             assert (future.code(), type(future.exception())) == (grpc.StatusCode.UNAVAILABLE, NoInstance)

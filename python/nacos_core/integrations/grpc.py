@@ -21,6 +21,7 @@ from nacos_core.errors import SettingsError
 from nacos_core.integrations.balancing import Call
 from nacos_core.integrations.grpc_channels import Attempt, Channels, Deadline
 from nacos_core.integrations.grpc_channels import NoInstance as NoInstance
+from nacos_core.integrations.grpc_failed_call import FailedCall
 from nacos_core.integrations.grpc_links import ProbedLink, WatchedLink
 
 _READY: Final = grpc.ChannelConnectivity.READY
@@ -322,7 +323,10 @@ class AsyncServiceChannel(_Methods, grpc.aio.Channel):
         method = method._replace(name=name)
         named = {name: getattr(details, name) for name in ("credentials", "wait_for_ready")}
         call = self._channels.prepare(method.name, can_resend=is_unary)
-        await call.find_async()
+        try:
+            await call.find_async()
+        except NoInstance as error:
+            return FailedCall(error)
         while True:
             attempt, running = self._channels.borrow(call), None
             try:
