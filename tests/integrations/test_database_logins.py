@@ -148,6 +148,11 @@ def test_sqlalchemy_refuses_an_engine_with_its_own_creator(live):
                 with_sqlalchemy.follow(engine, live, lambda _: "sqlite://")
 
 
+def test_sqlalchemy_refuses_the_pool_of_a_database_in_memory_for_a_file(live, tmp_path):
+    with pytest.raises(SettingsError, match="SingletonThreadPool"):
+        with_sqlalchemy.follow(sqlalchemy.create_engine("sqlite://"), live, lambda _: f"sqlite:///{tmp_path}/a.db")
+
+
 def test_derived_engines_show_the_present_url(nacos_client, live, tmp_path):
     engine = sqlalchemy.create_engine(f"sqlite:///{tmp_path}/unused")
     earlier = engine.execution_options(isolation_level="AUTOCOMMIT")

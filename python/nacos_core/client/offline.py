@@ -101,7 +101,8 @@ class OfflineSession(Session):
         namespace = namespace or self._namespace
         value = self._seeds.values.get((namespace, name))
         if value is None or self._namespace not in (namespace, *value.shared_with):
-            raise ValueError(f"the folder has no value {namespace}/{name} for the namespace {self._namespace}")
+            lack = f"the folder has no value {namespace}/{name} for the namespace {self._namespace}"
+            raise ValueError(f"{lack}: add it to values.yaml, a secret as `{name}: {{secret: true}}`")
         return self._find_stand_in(name) if value.text is None else value.text, value.is_secret
 
     def _read_service(self, fields: dict[str, Any]) -> dict[str, object]:

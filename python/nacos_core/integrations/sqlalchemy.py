@@ -45,7 +45,7 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
         describe: returns the URL for a value of the settings.
 
     Raises:
-        SettingsError: the engine has its own ``creator`` or ``pool``.
+        SettingsError: the engine has its own ``creator`` or ``pool``, or a pool for another kind of database.
     """
     target = engine if isinstance(engine, Engine) else engine.sync_engine
     own_url = target.url
@@ -104,8 +104,20 @@ def follow[Value, AnyEngine: Engine | AsyncEngine](
             raise DisconnectionError("the settings have another URL")
 
     _refuse_own_creator(target)
-    show(complete(describe(settings.value)))
+    url = complete(describe(settings.value))
+    _refuse_memory_pool(target, own_url, url)
+    show(url)
     return engine
+
+
+def _refuse_memory_pool(engine: Engine, own_url: URL, url: URL) -> None:
+    """Refuse the pool of ``sqlite://`` for a file. It closes the connections of other threads, and so crashes."""
+    chosen = engine.dialect.get_dialect_pool_class(own_url)
+    if type(engine.pool) is chosen and engine.dialect.get_dialect_pool_class(url) is not chosen:
+        remedy = f"create it with a URL of the same kind, such as {url.drivername}:///{url.database or ''}"
+        raise SettingsError(
+            f"this engine has a {chosen.__name__}, which does not suit the URL of the settings: {remedy}"
+        )
 
 
 def _refuse_own_creator(engine: Engine) -> None:
