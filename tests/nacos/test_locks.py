@@ -52,7 +52,7 @@ def test_standbys_take_over_after_minutes_and_a_reconnection(nacos, proxy, behin
             wait_until(lambda: third.is_leader)
             proxy.cut()
             watch(lambda: third.is_leader, 30)
-    assert told == [True]
+    assert told == [True, False]
 
 
 @pytest.mark.parametrize("type", ["NACOS_LOCK", "REENTRANT", "NON_REENTRANT"])
