@@ -97,7 +97,7 @@ def test_services_in_trouble_come_first_across_pages(node: NodeProcess, open_vie
 
     page = open_view(f"services?namespace={namespace}")
     expect(page.get_by_role("table").get_by_role("link")).to_have_text(order)
-    expect(page.locator(".tag.bad")).to_have_text(["Down", *["0 of 1 serving"] * 3])
+    expect(page.locator(".tag.bad")).to_have_text([*["Down", "0 of 1 serving"] * 2, "0 of 1 serving"])
     expect(page.locator(".tag.warn")).to_have_text(["1 of 2 serving"])
     expect(page.get_by_text("No instances")).to_be_visible()
 
