@@ -319,6 +319,28 @@ def test_lost_leader_connection_starts_an_election() -> None:
     assert server.state.role is Role.PRE_CANDIDATE
 
 
+@pytest.mark.parametrize(("voters", "refusals_count"), [("abc", 1), ("abcd", 1), ("abcde", 2)])
+def test_split_vote_after_a_lost_leader_is_repeated_soon(voters: str, refusals_count: int) -> None:
+    server = a_follower("a", of="b", members=tuple(voters))
+    server.step(PeerLost("b"))
+    server.times_out()
+    for each in voters[2:]:
+        server.receives(each, VoteResponse(3, True, True))
+    for each in voters[2 : 2 + refusals_count]:
+        assert (server.state.role, server.machine.deadline > server.now + 0.149) == (Role.CANDIDATE, True)
+        server.receives(each, VoteResponse(3, False))
+    assert server.machine.deadline < server.now + 0.149
+
+
+def test_refusals_long_after_a_lost_leader_keep_the_timeout() -> None:
+    server = a_follower("a", of="b", members=("a", "b", "c"))
+    server.step(PeerLost("b"))
+    for _ in range(4):
+        server.times_out()
+    server.receives("c", VoteResponse(2, False, True))
+    assert server.machine.deadline > server.now + 0.149
+
+
 def test_leader_heard_after_a_lost_connection_stays() -> None:
     server = a_follower("a", of="b", members=("a", "b", "c"))
     server.step(PeerLost("b"))

@@ -22,6 +22,8 @@ class Elections:
         """The term for which this server asks for votes."""
         self._electorate: tuple[str, ...] = ()
         """The members that decide if that term begins an era. Otherwise it is empty, and the voters decide."""
+        self._lost_leader = ("", 0.0)
+        """The leader whose connection has closed, and the time until which no vote is expected from it."""
 
     def handle_election_timeout(self, now: float) -> bool:
         """Start a pre-vote after an election timeout without a message from a leader."""
@@ -53,7 +55,7 @@ class Elections:
         if self._electorate and self._server.state.role is Role.PRE_CANDIDATE:
             self._server.state.role = Role.FOLLOWER
 
-    def handle_leader_lost(self, now: float) -> None:
+    def handle_leader_lost(self, leader_id: str, now: float) -> None:
         """Start an election soon, because the connection to the leader has closed.
 
         The leader has probably died, so there is no need to wait for the timeout. If it is alive, the other voters
@@ -61,6 +63,11 @@ class Elections:
         """
         server = self._server
         server.state.last_leader = (0, "")
+        self._lost_leader = (leader_id, now + server.election_timeouts.timeout_max_seconds)
+        self._campaign_soon(now)
+
+    def _campaign_soon(self, now: float) -> None:
+        server = self._server
         if server.can_campaign():
             # All followers notice the closed connection at once. A random pause avoids split votes.
             pause_seconds = LEADER_LOST_HEARTBEATS * server.timing.heartbeat_seconds * server.rng()
@@ -105,6 +112,10 @@ class Elections:
         if self._is_majority(state.votes_refused):
             server.become_follower(server.current_term, "", now)
             return False
+        leader_id, gone_until = self._lost_leader
+        hopes = set(server.voters) - state.votes_refused - {leader_id}
+        if now < gone_until and not (response.is_granted or self._electorate or self._is_majority(hopes)):
+            self._campaign_soon(now)  # a split vote: waiting for the dead leader's vote would cost a whole timeout
         return self._count(now)
 
     def handle_own_vote_synced(self, now: float) -> bool:

@@ -188,7 +188,7 @@ class Machine:
                 if self.leading is not None:
                     self.leading.peer_lost(node_id)
                 elif node_id == server.state.leader_id:
-                    self._elections.handle_leader_lost(now)
+                    self._elections.handle_leader_lost(node_id, now)
             case Receiving(sender_id):
                 if self.leading is not None:
                     self.leading.handle_receiving(sender_id, now)
