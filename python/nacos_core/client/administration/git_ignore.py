@@ -23,7 +23,7 @@ class Rule(NamedTuple):
     """The absolute folder to which the pattern is relative."""
     is_match: Callable[[bytes], bool]
     ignores: bool
-    """It ignores its matches. Otherwise it takes them back."""
+    """False: it begins with ``!``, and includes its matches again."""
     is_for_folders: bool
 
     def matches(self, path: Path, *, is_folder: bool) -> bool:

@@ -14,7 +14,7 @@ FLAPPING_COUNT: Final = 3
 """An instance flaps if it has failed this often within ``FLAPPING_MS``."""
 _TOGETHER_MS: Final = 2000
 """Instances that arrive within this time have started together, so neither replaces the other."""
-_MENDED: Final = {"arrived": "left", "healthy": "unhealthy", "enabled": "disabled"}
+_ENDED_FAULTS: Final = {"arrived": "left", "healthy": "unhealthy", "enabled": "disabled"}
 
 type _Place = tuple[str, int, str]
 
@@ -23,7 +23,7 @@ def apply_event(faults: set[str], event: Event) -> set[str]:
     """Return the kinds of the events that keep an instance from serving, after a further event."""
     if event.kind == "arrived" or (event.reason == "ready" and "unhealthy" in faults):
         return set()
-    return faults - {_MENDED[event.kind]} if event.kind in _MENDED else faults | {event.kind}
+    return faults - {_ENDED_FAULTS[event.kind]} if event.kind in _ENDED_FAULTS else faults | {event.kind}
 
 
 class Losses:
@@ -50,8 +50,8 @@ class Losses:
             place = event.ip, event.port, event.cluster
             if event.reason == "not-ready":  # no loss while the process runs, and its end counts as usual
                 continue
-            mended = None if event.reason == "ready" else _MENDED.get(event.kind)
-            before = self._faults.get(place, {mended} if mended else set())
+            ended = None if event.reason == "ready" else _ENDED_FAULTS.get(event.kind)
+            before = self._faults.get(place, {ended} if ended else set())
             after = self._faults[place] = apply_event(before, event)
             if before and not after:
                 self._note_start(place, event.time)
